@@ -13,18 +13,26 @@
 namespace fila::replica {
 namespace {
 
-std::string WithChoice(const char* condition) { return absl::StrCat(condition, ". ", kCompareSides); }
+Condition WithChoice(v1::DataVerdict verdict, const char* text) {
+  return {.text = absl::StrCat(text, ". ", kCompareSides), .verdict = verdict};
+}
 
 constexpr char kForkedData[] = "set aside: its data is from the time when it was the only voter";
 constexpr char kOtherHistory[] = "set aside: its data has another history than that of the majority";
 constexpr char kCannotCatchUp[] = "can't catch up: its data has another history";
 
 // Only a majority of the other voters can let a new disk vote.
-std::string WipedCondition(const StatusView& view, NodeId id, bool old_copy) {
-  const std::string wiped = absl::StrCat("wiped: ", old_copy ? "came back with an older copy of its data, and " : "");
-  if (view.too_few_voters) return wiped + "can't vote, and too few voters are left to let it";
-  return absl::StrCat(wiped, "can't vote until you run `fila cluster replace-member --node ", ToInt(id), "`",
-                      view.leader ? "" : ", which needs a majority");
+Condition ConditionOfDisk(const StatusView& view, Member disk, bool old_copy) {
+  if (!view.voters.IsWiped(disk.id, disk.incarnation)) return {};
+  Condition wiped{.text = absl::StrCat("wiped: ", old_copy ? "came back with an older copy of its data, and " : ""),
+                  .verdict = old_copy ? v1::DATA_VERDICT_OLDER_COPY : v1::DATA_VERDICT_WIPED};
+  if (view.too_few_voters) {
+    wiped.text += "can't vote, and too few voters are left to let it";
+  } else {
+    absl::StrAppend(&wiped.text, "can't vote until you run `fila cluster replace-member --node ", ToInt(disk.id), "`",
+                    view.leader ? "" : ", which needs a majority");
+  }
+  return wiped;
 }
 
 void WarnOfOpenNodes(const StatusView& view, v1::GetClusterStatusResponse* status) {
@@ -104,54 +112,61 @@ void WarnOfShortLists(const StatusView& view, v1::GetClusterStatusResponse* stat
 
 }  // namespace
 
-std::string OwnCondition(const StatusView& view) {
-  if (view.own.set_aside) return WithChoice(view.metadata.displaced ? kOtherHistory : kForkedData);
-  if (view.state_damaged) return kStoreDamagedCondition;
-  if (view.damaged_entries > 0) return absl::StrCat(view.damaged_entries, " damaged log entries");
-  if (view.copy_lacks_bytes != 0) return NoRoomForCopy(view.copy_lacks_bytes);
-  if (view.disk_low) return "disk low";
-  return view.voters.IsWiped(view.options.id, view.metadata.incarnation)
-             ? WipedCondition(view, view.options.id, view.metadata.WasOldCopy())
-             : "";
+Condition OwnCondition(const StatusView& view) {
+  if (view.own.set_aside) {
+    return WithChoice(v1::DATA_VERDICT_SET_ASIDE, view.metadata.displaced ? kOtherHistory : kForkedData);
+  }
+  const Condition disk =
+      ConditionOfDisk(view, {view.options.id, view.metadata.incarnation}, view.metadata.WasOldCopy());
+  if (view.state_damaged) return {kStoreDamagedCondition, disk.verdict};
+  if (view.damaged_entries > 0) return {absl::StrCat(view.damaged_entries, " damaged log entries"), disk.verdict};
+  if (view.copy_lacks_bytes != 0) return {NoRoomForCopy(view.copy_lacks_bytes), disk.verdict};
+  return {view.disk_low ? "disk low" : disk.text, disk.verdict};
 }
 
-std::string ConditionOf(const StatusView& view, NodeId id) {
+Condition ConditionOf(const StatusView& view, NodeId id) {
   const peer::v1::Heartbeat& heartbeat = *view.peers.at(id).heartbeat;
-  if (heartbeat.set_aside()) return WithChoice(kOtherHistory);
-  if (view.guard.HistoryOf(id).differs) return WithChoice(kCannotCatchUp);
+  if (heartbeat.set_aside()) return WithChoice(v1::DATA_VERDICT_SET_ASIDE, kOtherHistory);
+  if (view.guard.HistoryOf(id).differs) return WithChoice(v1::DATA_VERDICT_OTHER_HISTORY, kCannotCatchUp);
   // Any other blank node joins at once.
-  if (view.formed && !view.leader && heartbeat.role() == peer::v1::ROLE_BLANK) return "waits to restore its backup";
-  if (heartbeat.state_damaged()) return kStoreDamagedCondition;
-  if (heartbeat.copy_lacks_bytes() != 0) return NoRoomForCopy(heartbeat.copy_lacks_bytes());
-  if (heartbeat.disk_low()) return "disk low";
-  return view.voters.IsWiped(id, view.links.disk(id)) ? WipedCondition(view, id, heartbeat.old_copy()) : "";
+  if (view.formed && !view.leader && heartbeat.role() == peer::v1::ROLE_BLANK) return {"waits to restore its backup"};
+  const Condition disk = ConditionOfDisk(view, {id, view.links.disk(id)}, heartbeat.old_copy());
+  if (heartbeat.state_damaged()) return {kStoreDamagedCondition, disk.verdict};
+  if (heartbeat.copy_lacks_bytes() != 0) return {NoRoomForCopy(heartbeat.copy_lacks_bytes()), disk.verdict};
+  return {heartbeat.disk_low() ? "disk low" : disk.text, disk.verdict};
 }
 
-std::string ConditionWithoutLink(const StatusView& view, NodeId id) {
+Condition ConditionWithoutLink(const StatusView& view, NodeId id) {
   const std::optional<PeerAnswered>& answer = view.guard.AnswerOf(id);
   const PeerHistory history = view.guard.HistoryOf(id);
-  if (history.rival && view.own.set_aside) return WithChoice("has another history than the node that answers");
-  if (history.rival) return WithChoice(history.rival_set_aside ? kOtherHistory : kCannotCatchUp);
-  if (view.links.Reachable(id)) return "";
+  if (history.rival && view.own.set_aside) {
+    return WithChoice(v1::DATA_VERDICT_OTHER_HISTORY, "has another history than the node that answers");
+  }
+  if (history.rival_set_aside) return WithChoice(v1::DATA_VERDICT_SET_ASIDE, kOtherHistory);
+  if (history.rival) return WithChoice(v1::DATA_VERDICT_OTHER_HISTORY, kCannotCatchUp);
+  if (view.links.Reachable(id)) return {};
   if (!answer) {
     if (!view.setting.contains(id) || view.setting.at(id).empty() || view.listed.at(id) == view.setting.at(id))
-      return "";
-    return absl::StrCat(
+      return {};
+    return {absl::StrCat(
         "does not answer at ", view.listed.at(id), ", where it was moved to. If it is back at the address in ",
-        "`peers`, run `fila cluster replace-member --node ", ToInt(id), " --address ", view.setting.at(id), "`");
+        "`peers`, run `fila cluster replace-member --node ", ToInt(id), " --address ", view.setting.at(id), "`")};
   }
   if (!answer->refusal.empty()) {
-    const bool member = view.voters.IsMember(view.options.id, view.metadata.incarnation);
-    return !view.formed || member ? answer->refusal : "";
+    if (!view.formed) return {answer->refusal};
+    if (!view.voters.IsMember(view.options.id, view.metadata.incarnation)) return {};
+    return {answer->refusal, answer->runs_alone ? v1::DATA_VERDICT_MAY_LEAD_ALONE : v1::DATA_VERDICT_NO_DOUBT};
   }
   if (!view.formed && !answer->cluster_id.empty() && std::ranges::count(answer->voters, view.options.id) > 0) {
-    return absl::StrCat("does not connect to node ", ToInt(view.options.id),
-                        ". If that has moved, run `fila cluster replace-member --node ", ToInt(view.options.id),
-                        " --address ", view.options.advertised_address, "`");
+    return {absl::StrCat("does not connect to node ", ToInt(view.options.id),
+                         ". If that has moved, run `fila cluster replace-member --node ", ToInt(view.options.id),
+                         " --address ", view.options.advertised_address, "`")};
   }
-  if (!history.other_cluster) return "";
-  if (view.voters.HasId(id) || history.opponent) return WithChoice("belongs to another cluster");
-  return "belongs to another cluster. Unless it is to join this one, drop it from `peers`";
+  if (!history.other_cluster) return {};
+  if (view.voters.HasId(id) || history.opponent) {
+    return WithChoice(v1::DATA_VERDICT_OTHER_HISTORY, "belongs to another cluster");
+  }
+  return {"belongs to another cluster. Unless it is to join this one, drop it from `peers`"};
 }
 
 void AddWarnings(const StatusView& view, v1::GetClusterStatusResponse* status) {

@@ -11,12 +11,18 @@
 
 namespace fila::replica {
 
+// What is wrong with a node: in words for people, and as a verdict for programs.
+struct Condition {
+  std::string text = {};
+  v1::DataVerdict verdict = v1::DATA_VERDICT_NO_DOUBT;
+};
+
 // A condition is empty if nothing is known to be wrong.
-std::string OwnCondition(const StatusView& view);
+Condition OwnCondition(const StatusView& view);
 // For a peer that is reachable, and whose heartbeat this node has.
-std::string ConditionOf(const StatusView& view, NodeId id);
+Condition ConditionOf(const StatusView& view, NodeId id);
 // For any other peer.
-std::string ConditionWithoutLink(const StatusView& view, NodeId id);
+Condition ConditionWithoutLink(const StatusView& view, NodeId id);
 
 // Adds what is wrong with the cluster as a whole.
 void AddWarnings(const StatusView& view, v1::GetClusterStatusResponse* status);

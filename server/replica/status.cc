@@ -15,6 +15,11 @@ void SetClock(absl::Duration offset, absl::Duration error, v1::Member* member) {
   *member->mutable_clock_error() = ToProto(error);
 }
 
+void SetCondition(const Condition& condition, v1::Member* member) {
+  member->set_condition(condition.text);
+  member->set_data_verdict(condition.verdict);
+}
+
 void DescribeSelf(const StatusView& view, v1::Member* member) {
   member->set_address(view.options.advertised_address);
   member->set_role(view.own.role);
@@ -24,7 +29,7 @@ void DescribeSelf(const StatusView& view, v1::Member* member) {
   member->set_prepared_index(view.own.synced_last_index);
   member->set_committed_index(view.own.commit);
   if (view.clock) SetClock(view.clock->offset, view.clock->error, member);
-  member->set_condition(OwnCondition(view));
+  SetCondition(OwnCondition(view), member);
 }
 
 void DescribePeer(const StatusView& view, NodeId id, v1::Member* member) {
@@ -37,7 +42,7 @@ void DescribePeer(const StatusView& view, NodeId id, v1::Member* member) {
   member->set_reachable(view.links.monitor().LinkUp(id, view.now));
   if (member->reachable()) member->set_relay_id(ToInt(view.links.RelayTo(id)));
   // The last heartbeat of a node that is gone no longer says what it is doing.
-  if (!peer.heartbeat || !view.links.Reachable(id)) return member->set_condition(ConditionWithoutLink(view, id));
+  if (!peer.heartbeat || !view.links.Reachable(id)) return SetCondition(ConditionWithoutLink(view, id), member);
   const bool wiped = view.voters.IsWiped(id, view.links.disk(id));
   switch (peer.heartbeat->role()) {
     case peer::v1::ROLE_LEADER:
@@ -54,7 +59,7 @@ void DescribePeer(const StatusView& view, NodeId id, v1::Member* member) {
       break;
   }
   if (wiped || (view.formed && !view.voters.HasId(id))) member->set_role(v1::MEMBER_ROLE_BLANK);
-  member->set_condition(ConditionOf(view, id));
+  SetCondition(ConditionOf(view, id), member);
   if (peer.heartbeat->set_aside()) return;  // its indexes are those of another log
   member->set_prepared_index(peer.heartbeat->last_index());
   member->set_committed_index(peer.heartbeat->commit());
@@ -102,6 +107,7 @@ v1::GetClusterStatusResponse DescribeCluster(const StatusView& view) {
     v1::Member* member = !view.formed || view.voters.HasId(id) ? status.add_members() : status.add_non_voters();
     member->set_node_id(ToInt(id));
     member->set_membership(MembershipOf(view, id));
+    SetCondition({}, member);
     if (id == view.options.id) DescribeSelf(view, member);
     if (view.peers.contains(id)) DescribePeer(view, id, member);
   }

@@ -114,8 +114,10 @@ void Inquiries::AskPeer(const PeerAddress& peer, const std::string& target, cons
         }
         PeerAnswer answer{.peer = id, .silent = true};
         if (status.ok() && NodeId{response.hello().node_id()} == id) answer = AnswerIn(response.hello());
-        if (status.error_code() == grpc::StatusCode::NOT_FOUND)
-          answer = {.peer = id, .refusal = AdviceIfUnlisted(status)};
+        if (status.error_code() == grpc::StatusCode::NOT_FOUND) {
+          answer = {
+              .peer = id, .refusal = AdviceIfUnlisted(status), .runs_alone = status.error_message() == kHasNoPeers};
+        }
         if (status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) {
           answer = {.peer = id, .refusal = TextOfPeer(status.error_message())};
         }

@@ -6,11 +6,11 @@
 #include <tuple>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/base/output.h"
 #include "client/cli/base/table.h"
+#include "client/cli/cluster/data_verdict.h"
 #include "client/cli/cluster/nodes.h"
 #include "common/cluster/lineage.h"
 #include "common/cluster/save_first.h"
@@ -55,7 +55,7 @@ bool AreOnTwoSides(const NodeStatus& one, const NodeStatus& other) {
   // Usually one of them is only far behind. But an older copy that no leader has checked may have tasks of its own.
   const auto is_unchecked = [](const NodeStatus& node) {
     if (node.leader_id() != 0) return node.members_size() == 1;
-    return absl::StrContains(SelfIn(node).condition(), "older copy");
+    return DataVerdictOf(SelfIn(node)) == v1::DATA_VERDICT_OLDER_COPY;
   };
   const bool same_leader =
       one.leader_id() != 0 && one.epoch() == other.epoch() && one.configuration_index() == other.configuration_index();
@@ -72,7 +72,7 @@ bool LeavesDoubt(const Common& common, const NodeStatus& seen) {
 std::vector<v1::Member> OthersIn(const NodeStatus& seen) {
   std::vector<v1::Member> others = AllNodes(seen);
   std::erase_if(others, [&seen](const v1::Member& node) {
-    const bool matters = node.reachable() || absl::StrContains(node.condition(), kCompareSides) ||
+    const bool matters = node.reachable() || NeedsChoice(node) ||
                          (node.membership() == v1::MEMBERSHIP_VOTER && !node.condition().empty());
     return node.node_id() == seen.node_id() || !matters;
   });
@@ -187,7 +187,7 @@ std::vector<Side> FindSides(const Common& common, const NodeStatus& seen) {
   const size_t reached = sides.size();
   for (const v1::Member& node : OthersIn(seen)) {
     const auto is_it = [&node](const ServerStatus& one) { return one.status.node_id() == node.node_id(); };
-    if (!absl::StrContains(node.condition(), kCompareSides) || std::ranges::any_of(nodes, is_it)) continue;
+    if (!NeedsChoice(node) || std::ranges::any_of(nodes, is_it)) continue;
     sides.resize(reached + 1);
     ServerStatus& unreached = sides.back().nodes.emplace_back();
     unreached.address = AddressOf(node);

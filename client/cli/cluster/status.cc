@@ -10,7 +10,6 @@
 #include <optional>
 #include <ostream>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
@@ -22,6 +21,7 @@
 #include "client/cli/base/output.h"
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/base/table.h"
+#include "client/cli/cluster/data_verdict.h"
 #include "client/cli/cluster/nodes.h"
 #include "client/cli/cluster/sides.h"
 #include "client/cli/cluster/status_health.h"
@@ -132,7 +132,8 @@ std::string NonVoterAdviceOf(const v1::GetClusterStatusResponse& status) {
   std::map<v1::Membership, std::vector<uint32_t>> groups;
   for (const v1::Member& node : status.non_voters()) {
     // Its condition says what to do first.
-    const bool hindered = node.membership() == v1::MEMBERSHIP_ABSENT || absl::StartsWith(node.condition(), "set aside");
+    const bool hindered =
+        node.membership() == v1::MEMBERSHIP_ABSENT || DataVerdictOf(node) == v1::DATA_VERDICT_SET_ASIDE;
     if (!hindered || node.condition().empty()) groups[node.membership()].push_back(node.node_id());
   }
   std::string advice;
@@ -158,7 +159,7 @@ std::string MajorityAdviceOf(const v1::GetClusterStatusResponse& status) {
   if (status.leader_id() != 0 || status.set_aside() || voters > status.members_size() / 2) return "";
   // The real cluster may have other voters by now. Starting the missing ones would then begin a second history.
   const auto leads_alone = [](const v1::Member& member) {
-    return absl::StrContains(member.condition(), "may lead alone");
+    return DataVerdictOf(member) == v1::DATA_VERDICT_MAY_LEAD_ALONE;
   };
   const bool removed = NodeIn(status, status.node_id()).membership() == v1::MEMBERSHIP_REMOVED;
   if (removed || std::ranges::any_of(status.members(), leads_alone)) return "";
@@ -173,8 +174,7 @@ std::string MajorityAdviceOf(const v1::GetClusterStatusResponse& status) {
            "with `fila cluster snapshot --local FILE`. Then stop all nodes, move their data\n"
            "directories away, and start them with `--restore FILE`.\n";
   }
-  const auto wiped = [](const v1::Member& member) { return absl::StartsWith(member.condition(), "wiped"); };
-  if (std::ranges::none_of(status.members(), wiped)) return "";
+  if (std::ranges::none_of(status.members(), IsWiped)) return "";
   return "There is no majority: start the missing nodes. If all disks are lost, stop all nodes,\n"
          "move their data directories away, and start them with `--restore` and your last backup.\n";
 }

@@ -13,6 +13,7 @@ struct PeerAnswer {
   NodeId peer = kNoNode;
   bool silent = false;              // it no longer answers; the other fields are empty
   std::string refusal = {};         // why it does not talk to this node, and what to do; the other fields are empty
+  bool runs_alone = false;          // the refusal is that it has no `peers`
   std::string cluster_id = {};      // empty: it is blank
   std::vector<NodeId> voters = {};  // of that cluster
 };

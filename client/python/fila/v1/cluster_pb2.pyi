@@ -6,6 +6,13 @@ from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
 from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
+DATA_VERDICT_MAY_LEAD_ALONE: DataVerdict
+DATA_VERDICT_NO_DOUBT: DataVerdict
+DATA_VERDICT_OLDER_COPY: DataVerdict
+DATA_VERDICT_OTHER_HISTORY: DataVerdict
+DATA_VERDICT_SET_ASIDE: DataVerdict
+DATA_VERDICT_UNSPECIFIED: DataVerdict
+DATA_VERDICT_WIPED: DataVerdict
 DESCRIPTOR: _descriptor.FileDescriptor
 HEALTH_LEVEL_CRITICAL: HealthLevel
 HEALTH_LEVEL_GOOD: HealthLevel
@@ -230,12 +237,13 @@ class IntroduceNodeResponse(_message.Message):
     def __init__(self, already_known: bool = ...) -> None: ...
 
 class Member(_message.Message):
-    __slots__ = ["address", "clock_error", "clock_offset", "committed_index", "condition", "down_since", "down_since_start", "feature_level", "http_url", "membership", "node_id", "other_history", "peer_address", "prepared_index", "reachable", "relay_id", "role", "unfit", "version"]
+    __slots__ = ["address", "clock_error", "clock_offset", "committed_index", "condition", "data_verdict", "down_since", "down_since_start", "feature_level", "http_url", "membership", "node_id", "other_history", "peer_address", "prepared_index", "reachable", "relay_id", "role", "unfit", "version"]
     ADDRESS_FIELD_NUMBER: _ClassVar[int]
     CLOCK_ERROR_FIELD_NUMBER: _ClassVar[int]
     CLOCK_OFFSET_FIELD_NUMBER: _ClassVar[int]
     COMMITTED_INDEX_FIELD_NUMBER: _ClassVar[int]
     CONDITION_FIELD_NUMBER: _ClassVar[int]
+    DATA_VERDICT_FIELD_NUMBER: _ClassVar[int]
     DOWN_SINCE_FIELD_NUMBER: _ClassVar[int]
     DOWN_SINCE_START_FIELD_NUMBER: _ClassVar[int]
     FEATURE_LEVEL_FIELD_NUMBER: _ClassVar[int]
@@ -255,6 +263,7 @@ class Member(_message.Message):
     clock_offset: _duration_pb2.Duration
     committed_index: int
     condition: str
+    data_verdict: DataVerdict
     down_since: _timestamp_pb2.Timestamp
     down_since_start: bool
     feature_level: int
@@ -269,7 +278,7 @@ class Member(_message.Message):
     role: MemberRole
     unfit: str
     version: str
-    def __init__(self, node_id: _Optional[int] = ..., address: _Optional[str] = ..., role: _Optional[_Union[MemberRole, str]] = ..., reachable: bool = ..., prepared_index: _Optional[int] = ..., committed_index: _Optional[int] = ..., condition: _Optional[str] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_error: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., relay_id: _Optional[int] = ..., version: _Optional[str] = ..., feature_level: _Optional[int] = ..., membership: _Optional[_Union[Membership, str]] = ..., unfit: _Optional[str] = ..., http_url: _Optional[str] = ..., peer_address: _Optional[str] = ..., other_history: bool = ..., down_since: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., down_since_start: bool = ...) -> None: ...
+    def __init__(self, node_id: _Optional[int] = ..., address: _Optional[str] = ..., role: _Optional[_Union[MemberRole, str]] = ..., reachable: bool = ..., prepared_index: _Optional[int] = ..., committed_index: _Optional[int] = ..., condition: _Optional[str] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_error: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., relay_id: _Optional[int] = ..., version: _Optional[str] = ..., feature_level: _Optional[int] = ..., membership: _Optional[_Union[Membership, str]] = ..., unfit: _Optional[str] = ..., http_url: _Optional[str] = ..., peer_address: _Optional[str] = ..., other_history: bool = ..., down_since: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., down_since_start: bool = ..., data_verdict: _Optional[_Union[DataVerdict, str]] = ...) -> None: ...
 
 class RemoveMemberRequest(_message.Message):
     __slots__ = ["node_id", "seen_configuration_index"]
@@ -376,6 +385,9 @@ class MemberRole(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
 
 class Membership(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class DataVerdict(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
 
 class HealthLevel(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
