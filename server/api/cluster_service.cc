@@ -22,7 +22,7 @@ grpc::ServerUnaryReactor* GetClusterStatus(const Arrival& arrival, const v1::Get
 
 grpc::ServerUnaryReactor* GetHealth(const Arrival& arrival, const v1::GetHealthRequest&, NoPlan&&,
                                     v1::GetHealthResponse* response) {
-  return ReadCall::Start(arrival, v1::READ_CONSISTENCY_LOCAL, [env = arrival.env, response](std::string*) {
+  return ReadCall::StartDiagnosis(arrival, [env = arrival.env, response](std::string*) {
     std::shared_ptr<const Roster> roster;  // a shared answer needs none
     *response = env->backend->Health([&](std::string_view queue) {
       if (roster == nullptr) roster = env->census->Look();

@@ -12,6 +12,12 @@ grpc::ServerUnaryReactor* ReadCall::Start(const Arrival& arrival, v1::ReadConsis
   return (new ReadCall(arrival, std::move(read), std::move(reply)))->Begin(arrival, consistency);
 }
 
+grpc::ServerUnaryReactor* ReadCall::StartDiagnosis(const Arrival& arrival, Read read) {
+  auto* call = new ReadCall(arrival, std::move(read), nullptr);
+  call->needs_data_ = false;
+  return call->Begin(arrival, v1::READ_CONSISTENCY_LOCAL);
+}
+
 grpc::ServerUnaryReactor* ReadCall::StartInParts(const Arrival& arrival, Read read, Reply reply, Next next) {
   auto* call = new ReadCall(arrival, std::move(read), std::move(reply));
   call->next_ = std::move(next);
@@ -56,7 +62,8 @@ void ReadCall::PostRead(uint64_t lamport) {
 
 void ReadCall::ReadNow(uint64_t lamport) {
   if ((size_ || more_) && context_->IsCancelled()) return End(grpc::Status::CANCELLED, lamport);
-  if (env_->backend->half_restored()) return End(ToGrpcStatus(FromCallEnd(CallEnd::kRestoring)), lamport);
+  const std::optional<NoData> why = needs_data_ ? env_->backend->WhyNoData() : std::nullopt;
+  if (why) return End(ToGrpcStatus(FromNoData(*why)), lamport);
   const grpc::Status status = ReadOrFail([&] { return read_(&command_); });
   if (!command_.empty()) return next_ ? SubmitInTurn(lamport) : Submit(lamport);
   if (more_ && status.ok() && more_()) return PostRead(lamport);

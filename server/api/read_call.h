@@ -25,6 +25,9 @@ class ReadCall final : public grpc::ServerUnaryReactor, public OutcomeSink {
   static grpc::ServerUnaryReactor* Start(const Arrival& arrival, v1::ReadConsistency consistency, Read read,
                                          Reply reply = nullptr);
 
+  // A local read that is also answered by a node without data.
+  static grpc::ServerUnaryReactor* StartDiagnosis(const Arrival& arrival, Read read);
+
   // For a response that can be large. If the budget for answers has no room, `read` runs again later. `more` is as
   // below.
   template <typename Response>
@@ -78,6 +81,7 @@ class ReadCall final : public grpc::ServerUnaryReactor, public OutcomeSink {
   std::function<size_t()> size_;  // of a view's response
   std::function<void()> drop_;    // frees it
   std::function<bool()> more_;
+  bool needs_data_ = true;
   Next next_;
   std::string command_;
   bool partly_done_ = false;

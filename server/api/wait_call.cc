@@ -84,7 +84,7 @@ void WaitCall::LookNow() {
   looked_ = true;
   if (context_->IsCancelled()) return End(grpc::Status::CANCELLED);
   if (const Refusal refusal = permit_.Renew(env_->access, queue_)) return End(ToGrpcStatus(*refusal));
-  if (env_->backend->half_restored()) return End(ToGrpcStatus(FromCallEnd(CallEnd::kRestoring)));
+  if (const std::optional<NoData> why = env_->backend->WhyNoData()) return End(ToGrpcStatus(FromNoData(*why)));
   const grpc::Status status = ReadOrFail([this] { return Read(); });
   if (!status.ok() || response_->end() != v1::TASK_END_UNSPECIFIED || asked_at_end_) return End(status);
   if (too_many_)

@@ -186,7 +186,7 @@ CallOutcome ClockKeeper::Await(const std::function<void(api::Done)>& submit, abs
 absl::StatusOr<std::shared_ptr<const Dates>> ClockKeeper::AwaitAgreement(absl::Time until) {
   const auto read = [&](api::Done done) { node_->SubmitRead(until - MonotonicNow(), 0, std::move(done)); };
   if (Await(read, until).end != CallEnd::kDone) return absl::UnavailableError("no leader");
-  if (node_->half_restored()) return absl::FailedPreconditionError("a snapshot is being restored");
+  if (node_->WhyNoData() == NoData::kRestoring) return absl::FailedPreconditionError("a snapshot is being restored");
   until = std::min(until, MonotonicNow() + settling_time_ + kAgreementTime);
   do {
     std::shared_ptr<const Dates> dates = CurrentDates();

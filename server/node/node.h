@@ -117,7 +117,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   api::LeaderHint leader() const override;
   bool ready() const override;
   std::optional<CallEnd> sends_away() const override { return published_.sends_away(); }
-  bool half_restored() const override { return store_->restore_state() == queue::RestoreState::kIncomplete; }
+  std::optional<NoData> WhyNoData() const override;
   v1::GetClusterStatusResponse ClusterStatus() const override;
   std::optional<LogIndex> SeenConfiguration() const override { return loop_.SeenConfiguration(); }
   std::vector<api::EventPtr> RecentEvents(size_t events_max) override { return events_.Recent(events_max); }
@@ -156,6 +156,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   // Fills in the ticket and the deadline.
   Ticket SubmitInLane(Lane lane, replica::SubmitCommand call, absl::Duration remaining, api::Done done);
   void Submit(Lane lane, uint64_t bytes, replica::Event event, api::Done done);
+  bool HasQueues() const;
   // Whether the call must wait until a snapshot is restored. If so, refuses it.
   bool RefusedForRestore(api::Done* done);
   void OnApplied(replica::Applied applied, uint64_t bytes);

@@ -81,8 +81,20 @@ void Node::NoteRestoreState() {
   restored_ = state != queue::RestoreState::kNone;
   half_restored_ = state == queue::RestoreState::kIncomplete;
   if (!restoring_ || restorer_ != nullptr || half_restored_) return;
+  if (state == queue::RestoreState::kComplete || HasQueues()) restoring_ = false;
+}
+
+bool Node::HasQueues() const {
   const absl::StatusOr<api::QueueStatsPage> page = reads_->ReadQueuePage("", 1, WithDemand::kLeftOut);
-  if (state == queue::RestoreState::kComplete || (page.ok() && !page->queues.empty())) restoring_ = false;
+  return page.ok() && !page->queues.empty();
+}
+
+// A node that was told to restore, but has other data, shows that data: its operator must decide what becomes of it.
+std::optional<NoData> Node::WhyNoData() const {
+  const bool awaited = restoring_ && store_->restore_state() == queue::RestoreState::kNone && !HasQueues();
+  if (awaited || store_->restore_state() == queue::RestoreState::kIncomplete) return NoData::kRestoring;
+  // A new cluster is ready a moment before it has applied its first entry.
+  return store_->applied().index == 0 && !loop_.caught_up() ? std::optional(NoData::kNothingYet) : std::nullopt;
 }
 
 std::string Node::restore_problem() const {

@@ -115,8 +115,8 @@ class Backend {
   virtual bool ready() const = 0;
   // kNoLeader or kSetAside while callers should go to another node (rule 19). Cheap.
   virtual std::optional<CallEnd> sends_away() const { return std::nullopt; }
-  // Whether the local state has only a part of a snapshot.
-  virtual bool half_restored() const { return false; }
+  // Why the local state says nothing about the cluster's tasks; empty if it does. Can read the disk.
+  virtual std::optional<NoData> WhyNoData() const { return std::nullopt; }
   virtual v1::GetClusterStatusResponse ClusterStatus() const = 0;
   // For a member change without `seen_configuration_index`: the index to use, if there is one.
   virtual std::optional<LogIndex> SeenConfiguration() const { return std::nullopt; }

@@ -117,6 +117,13 @@ Error FromCallEnd(CallEnd end) {
   FILA_INVARIANT(false, "a successful call has no error");
 }
 
+Error FromNoData(NoData why) {
+  if (why == NoData::kRestoring) return FromCallEnd(CallEnd::kRestoring);
+  Error error = FromCallEnd(CallEnd::kNoLeader);
+  error.message = "This node has no data yet: it must first catch up with a leader. Retry later, or with another node.";
+  return error;
+}
+
 Error TooManyWaiting(size_t limit, std::string_view what) {
   Error error = Overloaded("");
   error.message = absl::StrCat("This call can't wait, because the node has reached its limit of ", limit, " ",

@@ -52,6 +52,7 @@ Error InField(const std::string& outer, Error error);
 
 // For a call that did not end with kDone.
 Error FromCallEnd(CallEnd end);
+Error FromNoData(NoData why);
 
 // For a call that would have to wait, while `limit` others do. `what` names those.
 Error TooManyWaiting(size_t limit, std::string_view what);

@@ -183,6 +183,17 @@ class LostMajority(Mistakes):
         wait_until("both are wiped", lambda: cluster.run("status").stdout.count("too few voters are left") == 2)
         self.assertEqual(self.assert_heals(cluster, {"kept"}), ["run `fila cluster recover`"])
 
+    def test_wiped_nodes_do_not_deny_the_tasks_of_the_survivor(self):
+        cluster = self.lost()
+        cluster.start(1)
+        cluster.start(2)
+        wait_for_status(cluster, "fila cluster recover")
+        status = cluster.status()
+        self.assertEqual((status["node_id"], [queue["queue"] for queue in status["queues"]]), (3, ["default"]))
+        self.assertIn("has no data yet", cluster.fila("--server", cluster.address(1), "status"))
+        with self.assertRaisesRegex(Refused, "NO_LEADER"):
+            cluster.call("queues/default/tasks/kept?consistency=READ_CONSISTENCY_LOCAL", node=1, repeat=())
+
     def test_if_all_nodes_are_wiped_the_backup_is_kept_and_restored(self):
         cluster = self.lost()
         for node in ALL:

@@ -14,7 +14,7 @@ import unittest
 sys.path.append(f"{sys.path[0]}/..")
 
 from harness import PATIENCE_SECONDS, TOP, free_ports, http, main, wait_until
-from harness.cluster import Cluster, caller
+from harness.cluster import Cluster, Refused, caller
 from harness.tls import TlsNode
 
 ZONES = pathlib.Path("/usr/share/zoneinfo")
@@ -187,6 +187,10 @@ class Files(WithFolder):
             source.shell(f"fila enqueue --task-id kept x && fila cluster snapshot {backup}.away")
         cluster = self.enterContext(Cluster(flags=("--restore", backup)))
         cluster.shell("! fila --timeout 1s enqueue early")
+        wait_until("a node leads", lambda: cluster.view(1).get("leader_id"))
+        for path in "queues", "queues/default/tasks/kept":
+            with self.assertRaisesRegex(Refused, "RESTORING"):
+                cluster.call(path, node=1, repeat=())
         wait_until("readiness says why", lambda: "--restore is missing" in cluster.get(1, "/readyz"))
         wait_until("so does the log", lambda: f'restore_file_missing file="{backup}"' in cluster.log(1))
         shutil.copy(f"{backup}.away", backup)

@@ -110,7 +110,9 @@ class FakeBackend : public Backend, public LocalReads {
     std::lock_guard lock(mutex_);
     return leader_;
   }
-  bool half_restored() const override { return restoring; }
+  std::optional<NoData> WhyNoData() const override {
+    return restoring ? std::optional(NoData::kRestoring) : std::nullopt;
+  }
   std::optional<CallEnd> sends_away() const override { return sending_away.load(); }
   bool ready() const override {
     std::lock_guard lock(mutex_);

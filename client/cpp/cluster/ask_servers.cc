@@ -23,13 +23,15 @@ constexpr absl::Duration kNextServerAfter = absl::Seconds(2);
 constexpr absl::Duration kComparisonLasts = absl::Seconds(1);
 constexpr absl::Duration kPauseForRenewal = absl::Milliseconds(50);
 
-// Orders equally credible answers by how much their nodes can see. The lowest id breaks a tie.
+// Orders equally credible answers by how much their nodes know. The lowest id breaks a tie.
 auto InsightOf(const v1::GetClusterStatusResponse& answer) {
   const bool led = answer.leader_id() != 0;
   const Epoch epoch = led ? ParseEpoch(answer.epoch()).value_or(Epoch{}) : Epoch{};
   const auto reached = led ? 0 : std::ranges::count_if(answer.members(), &v1::Member::reachable);
   const bool votes = std::ranges::count(answer.members(), answer.node_id(), &v1::Member::node_id) > 0;
-  return std::tuple(led, epoch, votes, reached, -int64_t{answer.node_id()});
+  // Without a leader, nodes don't catch up. After two disks were lost, only the third has anything to show.
+  const uint64_t committed = led ? 0 : answer.commit_index();
+  return std::tuple(led, epoch, votes, committed > 0, reached, committed, -int64_t{answer.node_id()});
 }
 
 // Asks each node once: the given servers all together if their answers are compared, otherwise in turn. A slow one can

@@ -42,6 +42,12 @@ struct CallOutcome {
   uint64_t lamport = 0;               // above the call's own
 };
 
+// Why a node has no task state to read. If it answered anyway, callers would take their tasks for lost.
+enum class NoData : uint8_t {
+  kRestoring,   // a snapshot is to be restored, and is not all there
+  kNothingYet,  // the node has applied no entry: its disk is new or wiped, and it has met no leader
+};
+
 }  // namespace fila
 
 #endif  // FILA_SERVER_COMMON_TASKS_CALL_H_
