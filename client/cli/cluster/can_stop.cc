@@ -11,6 +11,7 @@
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
 #include "client/cli/cluster/nodes.h"
+#include "client/cli/cluster/sides.h"
 #include "client/cli/cluster/stop_verdict.h"
 #include "client/cpp/base/loop.h"
 #include "client/cpp/cluster/credence.h"
@@ -142,6 +143,7 @@ int RunCanStop(const Common& common, const CanStopSettings& settings, Console& c
       const std::string why = absl::StrCat("only node ", cluster->node_id(), " answers, and it is set aside");
       return Fail(console, "cluster can-stop", absl::FailedPreconditionError(why + "; ask the other nodes"));
     }
+    if (const absl::Status one = CheckOneSideServes(common); !one.ok()) return Fail(console, "cluster can-stop", one);
     StopQuestion question{.node = settings.node};
     if (NodeIn(*cluster, settings.node).node_id() == 0) {
       return FailNamed(console, "cluster can-stop",

@@ -4,6 +4,7 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
+#include "client/cli/cluster/sides.h"
 #include "common/cluster/ids.h"
 #include "nlohmann/json.hpp"
 
@@ -25,6 +26,7 @@ int RunTransfer(const Common& common, const uint32_t& to, Console& console) {
 }
 
 int RunVerify(const Common& common, const bool& repair, Console& console) {
+  if (const absl::Status one = CheckOneSideServes(common); !one.ok()) return Fail(console, "cluster verify", one);
   client::Client client(OptionsOf(common));
   v1::VerifyReplicasRequest request;
   request.set_repair(repair);

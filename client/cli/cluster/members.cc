@@ -20,6 +20,7 @@
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/cluster/nodes.h"
 #include "client/cli/cluster/removal_plan.h"
+#include "client/cli/cluster/sides.h"
 #include "client/cpp/base/failure.h"
 #include "client/cpp/base/loop.h"
 #include "common/cluster/ids.h"
@@ -244,6 +245,7 @@ std::string StepsAfterIntroducing(const MembersSettings& settings) {
 
 int RunAddMember(const Common& common, const MembersSettings& settings, Console& console) {
   MemberChange change("cluster add-member", common, settings.wait, console);
+  if (const absl::Status one = CheckOneSideServes(common); !one.ok()) return change.GiveUp(one);
   if (const absl::Status status = change.Introduce(settings.addresses); !status.ok()) return change.GiveUp(status);
   const absl::Status possible = change.Await([&] { return CheckAdditions(common, change.client(), settings.nodes); });
   if (!possible.ok()) return change.GiveUp(possible);
@@ -266,6 +268,7 @@ int RunReplaceMember(const Common& common, const ReplaceSettings& replace, Conso
   MembersSettings settings;
   if (!replace.address.empty()) settings.addresses[replace.node] = replace.address;
   MemberChange change("cluster replace-member", common, replace.wait, console);
+  if (const absl::Status one = CheckOneSideServes(common); !one.ok()) return change.GiveUp(one);
   if (const absl::Status status = change.Introduce(settings.addresses); !status.ok()) return change.GiveUp(status);
   change.Begin();
   v1::ReplaceMemberRequest request;
@@ -299,6 +302,7 @@ std::string StepsAfterRemoving(const v1::GetClusterStatusResponse& before, std::
 
 int RunRemoveMember(const Common& common, const MembersSettings& settings, Console& console) {
   MemberChange change("cluster remove-member", common, settings.wait, console);
+  if (const absl::Status one = CheckOneSideServes(common); !one.ok()) return change.GiveUp(one);
   absl::StatusOr<v1::GetClusterStatusResponse> before;
   RemovalPlan plan;
   const absl::Status possible = change.Await([&]() -> Obstacle {

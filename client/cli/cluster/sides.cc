@@ -62,6 +62,11 @@ bool AreOnTwoSides(const NodeStatus& one, const NodeStatus& other) {
   return !same_leader && one.node_id() != other.node_id() && (is_unchecked(one) || is_unchecked(other));
 }
 
+Common Briefly(Common common) {
+  common.timeout = std::min(common.timeout, kSurveyTimeout);
+  return common;
+}
+
 bool LeavesDoubt(const Common& common, const NodeStatus& seen) {
   const auto is_odd = [](const v1::Member& node) { return !node.condition().empty(); };
   return seen.leader_id() == 0 || std::cmp_greater(common.servers.size(), seen.members_size()) ||
@@ -180,9 +185,7 @@ std::vector<Side> GroupByHistory(std::vector<ServerStatus> nodes) {
 
 std::vector<Side> FindSides(const Common& common, const NodeStatus& seen) {
   if (!LeavesDoubt(common, seen)) return {};
-  Common brief = common;
-  brief.timeout = std::min(common.timeout, kSurveyTimeout);
-  const std::vector<ServerStatus> nodes = Survey(brief, seen);
+  const std::vector<ServerStatus> nodes = Survey(Briefly(common), seen);
   std::vector<Side> sides = GroupByHistory(nodes);
   const size_t reached = sides.size();
   for (const v1::Member& node : OthersIn(seen)) {
@@ -196,6 +199,19 @@ std::vector<Side> FindSides(const Common& common, const NodeStatus& seen) {
   if (sides.size() < 2) return {};
   for (size_t i = 0; i < reached; ++i) CountTasksOf(common, sides[i]);
   return sides;
+}
+
+absl::Status CheckOneSideServes(const Common& common) {
+  if (common.servers.size() < 2) return absl::OkStatus();
+  std::vector<ServerStatus> led;
+  for (absl::StatusOr<ServerStatus>& node : AskEach(Briefly(common), common.servers)) {
+    if (node.ok() && node->status.leader_id() != 0) led.push_back(*std::move(node));
+  }
+  const std::vector<Side> sides = GroupByHistory(std::move(led));
+  if (sides.size() < 2) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      sides[0].nodes.front().address, " and ", sides[1].nodes.front().address, " both serve, but with different data, ",
+      "so nothing was done. `fila status` shows the sides. To act on one, give only its addresses with --server"));
 }
 
 std::string DescribeSides(const std::vector<Side>& sides) {

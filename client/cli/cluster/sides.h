@@ -34,6 +34,10 @@ std::vector<Side> GroupByHistory(std::vector<client::ServerStatus> nodes);
 // Asks the other nodes if `seen` leaves room for doubt. Empty unless there are several sides.
 std::vector<Side> FindSides(const Common& common, const v1::GetClusterStatusResponse& seen);
 
+// Fails if the given servers lead to two sides that both have a leader. A command that acts on "the cluster" would have
+// to guess which is meant. To choose, an operator gives only the addresses of one side.
+absl::Status CheckOneSideServes(const Common& common);
+
 // A table, and how to choose.
 std::string DescribeSides(const std::vector<Side>& sides);
 nlohmann::ordered_json SidesToJson(const std::vector<Side>& sides);

@@ -50,6 +50,7 @@ absl::StatusOr<SnapshotSources> SnapshotSources::Find(const Common& common, cons
     if (!addresses.ok()) return addresses.status();
     return SnapshotSources(common, *std::move(addresses));
   }
+  if (absl::Status one = CheckOneSideServes(common); !one.ok()) return one;
   absl::StatusOr<ServerStatus> best = client::AskMostCredible(OptionsOf(common));
   if (!best.ok()) return best.status();
   SnapshotSources sources(common, common.servers);
