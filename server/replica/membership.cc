@@ -126,8 +126,13 @@ NodeFacts Replica::Impl::FactsOf(NodeId id, const storage::v1::ChangeMember& cha
   facts.counts = Counts(id);
   facts.keeps_up = prepared >= leadership()->barrier && prepared + limits.returning_lag >= commit_ &&
                    !heartbeat.leaving() && !heartbeat.state_damaged();
-  // An image is about to take a new incarnation, unless it has echoed a heartbeat with the claims about it.
-  facts.ready = facts.keeps_up && heartbeat.echo_life() == options_.seed && prepared + limits.handover_lag >= commit_ &&
+  // An image is about to take a new incarnation, unless it has read the claims of this node and of the other voters.
+  const auto is_up = [this](uint32_t voter) {
+    return NodeId{voter} == options_.id ||
+           (peers_.contains(NodeId{voter}) && monitor().LinkUp(NodeId{voter}, now_.monotonic));
+  };
+  const bool checked = heartbeat.echo_life() == options_.seed && std::ranges::none_of(heartbeat.unheard(), is_up);
+  facts.ready = facts.keeps_up && checked && prepared + limits.handover_lag >= commit_ &&
                 heartbeat.applied() + limits.handover_lag >= heartbeat.commit() && !heartbeat.disk_low();
   return facts;
 }

@@ -346,6 +346,11 @@ TEST(DisagreeingDisks, RemovedMachinesCanBeReusedAndComeBackFromImages) {
   ExpectOutcomes(&DiskStory::ShrinksAndGrowsAgain, {"started"});
 }
 
+// Only a follower remembers the image, and its heartbeat comes after the leader's.
+TEST(DisagreeingDisks, AnImageIsAddedOnlyAfterAllVotersHaveCheckedIt) {
+  EXPECT_EQ(DiskStory(627, PlantedBug::kNone).ShrinksAndGrowsAgain(), "started");
+}
+
 TEST(DisagreeingDisks, CatchPlantedBugs) {
   EXPECT_TRUE(Catches(&DiskStory::MinorityGetsDisksFromStaging, PlantedBug::kLineageIgnored, "keeps its vote"));
   EXPECT_TRUE(Catches(&DiskStory::MinorityGetsDisksFromStaging, PlantedBug::kOneWitnessSuffices, "keeps its vote"));

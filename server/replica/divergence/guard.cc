@@ -87,6 +87,11 @@ void DivergenceGuard::AddTo(NodeId to, peer::v1::Heartbeat* heartbeat) const {
   heartbeat->set_cuts(node_.metadata.cuts);
   heartbeat->set_old_copy(node_.metadata.WasOldCopy() && !node_.voters.IsMember(Self().id, Self().incarnation));
   heartbeat->set_lineage(EncodeLineage(OwnLineage()));
+  if (!node_.voters.HasId(Self().id)) {
+    for (const Member& voter : node_.voters.committed().members) {
+      if (renewing() || FileOf(voter.id).verdict == PeerVerdict::kUnheard) heartbeat->add_unheard(ToInt(voter.id));
+    }
+  }
   // If a rival by its word heard this too, the two would keep each other rivals for ever.
   const PeerFile& file = FileOf(to);
   if (file.verdict == PeerVerdict::kRival) heartbeat->set_refused_life(file.rival_heartbeat.value().life());
