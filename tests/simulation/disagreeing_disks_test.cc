@@ -29,6 +29,22 @@ bool HasCommitsOf(const Node& node, const Image& image) {
   return node.disk().durable().HashAt(log.commit()) == log.HashAt(log.commit());
 }
 
+// No node knows which of its last entries were confirmed, so all batches count.
+bool HasBatchesOf(const LogModel& log, const LogModel& other) {
+  LogIndex last = other.last_index();
+  while (last > other.commit() && other.EntryAt(last).header.kind == EntryKind::kBarrier) --last;
+  return log.HashAt(last) == other.HashAt(last);
+}
+
+// The one reason to stop and show sides: whichever disk went on, another would lose something.
+bool NoDiskCoversAll(const Images& disks) {
+  return std::ranges::none_of(disks, [&disks](const auto& one) {
+    return std::ranges::all_of(disks, [&one](const auto& other) {
+      return HasBatchesOf(one.second.disk.durable(), other.second.disk.durable());
+    });
+  });
+}
+
 // The nodes that, by this disk's claims, have followed its last leader.
 std::set<NodeId> AccusedBy(const Image& image) {
   const LogModel& log = image.disk.durable();
@@ -37,6 +53,10 @@ std::set<NodeId> AccusedBy(const Image& image) {
     if (claim.accepted == log.accepted()) accused.insert(claim.member.id);
   }
   return accused;
+}
+
+bool IsWiped(v1::DataVerdict verdict) {
+  return verdict == v1::DATA_VERDICT_WIPED || verdict == v1::DATA_VERDICT_OLDER_COPY;
 }
 
 // A cluster that has served for a while. Each story returns how it ended.
@@ -74,6 +94,28 @@ class DiskStory {
     FollowAdvice();
     Demand(HasCommitsOf(*site_.Leader(), production), "production has lost nothing");
     return idle ? "idle" : "gone on";
+  }
+
+  // Production confirms a task and loses power before its disks say so. To its nodes, this can look exactly as if they
+  // were older copies. Then they stop, and the operator gives up the disk from staging.
+  std::string PowerFailsBeforeADiskFromStagingComes() {
+    Images staged = RunInStaging(site_.CopyDisks(), size(), random().Next());
+    Demand(!staged.empty(), "copies of one moment elect a leader");
+    const NodeId wrong = random().Pick(site_.nodes())->id();
+    if (AccusedBy(staged.at(wrong)).size() < size() - 1) return "no witness";
+    site_.AddTasks(1);
+    const LogModel confirmed = site_.Leader()->disk().written();
+    const auto has_it = [&](const Node* node) { return HasBatchesOf(node->disk().durable(), confirmed); };
+    site_.Await("all disks have the task", [&] { return std::ranges::all_of(site_.nodes(), has_it); });
+    for (Node* node : site_.nodes()) node->Crash(CrashKind::kPowerLoss);
+    Images disks = site_.CopyDisks();
+    disks.at(wrong) = staged.at(wrong);
+    site_.StartWith(disks);
+    site_.Run(kAWhile);
+    const bool stopped = site_.Leader() == nullptr;
+    FollowAdvice(wrong);
+    Demand(has_it(site_.Leader()), "production has lost nothing");
+    return stopped ? "stopped" : "went on";
   }
 
   // Staging ran on a bare majority of the disks, so it has no claim against the other followers.
@@ -119,7 +161,10 @@ class DiskStory {
     const Images disks = OlderDisks();
     site_.StartWith(disks);
     std::string outcome = FollowAdvice();
-    Demand(outcome != "gave up a side", "one history stays one");
+    if (outcome == "gave up a side") {
+      Demand(NoDiskCoversAll(disks), "one history stays one");
+      return outcome;
+    }
     for (const auto& [id, image] : disks)
       Demand(HasCommitsOf(*site_.Leader(), image), "no disk had more than the cluster has");
     return outcome;
@@ -239,15 +284,22 @@ class DiskStory {
            });
   }
 
-  // Returns the most that it had to do. Of two sides, it keeps the one that serves, or else any.
-  std::string FollowAdvice() {
+  // Returns the most that it had to do. Of two sides, it keeps the one that serves, or else any but that of `wrong`.
+  std::string FollowAdvice(NodeId wrong = kNoNode) {
     std::set<std::string> done;
     for (int looks = 0;; ++looks) {
       Demand(looks < 20, "the advice leads to a healthy cluster");
       site_.Run(kAWhile);
       if (IsHealthy()) break;
-      FollowStatusOf(site_.Leader() != nullptr ? *site_.Leader() : *random().Pick(site_.nodes()), done);
+      Node* asked = site_.Leader();
+      while (asked == nullptr || (asked != site_.Leader() && asked->id() == wrong))
+        asked = random().Pick(site_.nodes());
+      FollowStatusOf(*asked, done);
     }
+    for (const auto& [id, image] : before_recovery_) {
+      Demand(HasBatchesOf(site_.Leader()->disk().durable(), image.disk.durable()), "a recovery drops no batch");
+    }
+    site_.Run(kAWhile / 8);  // after a copy of the task state, the mark comes with the leader's next heartbeat
     for (const Node* node : site_.nodes()) {
       const std::optional<Lineage> lineage = DecodeLineage(node->status().lineage());
       Demand(lineage && lineage->reigns.back().mark != 0, "each node can tell its epoch from one in staging");
@@ -262,6 +314,7 @@ class DiskStory {
   void FollowStatusOf(Node& asked, std::set<std::string>& done) {
     const v1::GetClusterStatusResponse status = asked.status();
     if (status.recovery_source_id() != 0) {
+      before_recovery_ = site_.CopyDisks();
       storage::v1::ReplaceMember wish;
       wish.set_node_id(status.node_id());
       wish.set_recover(true);
@@ -278,7 +331,7 @@ class DiskStory {
         node.Wipe();
         node.Start();
         done.insert("gave up a side");
-      } else if (status.leader_id() != 0 && member.condition().starts_with("wiped")) {
+      } else if (status.leader_id() != 0 && IsWiped(member.data_verdict())) {
         asked.ReplaceMember(node.id());
         done.insert("admitted");
       }
@@ -286,6 +339,7 @@ class DiskStory {
   }
 
   Site site_;
+  Images before_recovery_;
 };
 
 using DiskPlot = std::string (DiskStory::*)();
@@ -324,6 +378,10 @@ TEST(DisagreeingDisks, AFollowerKeepsTheCommitIndexOfItsLastPrepare) {
   for (const uint64_t seed : {726, 2383, 4547}) {
     EXPECT_EQ(DiskStory(seed, PlantedBug::kNone).MinorityGetsDisksFromStaging(), "gone on");
   }
+}
+
+TEST(DisagreeingDisks, NodesThatCannotKnowWhoIsRightStopAndLoseNothing) {
+  ExpectOutcomes(&DiskStory::PowerFailsBeforeADiskFromStagingComes, {"stopped"});
 }
 
 TEST(DisagreeingDisks, AnIdleLeaderShowsItsRivalToAllVoters) {

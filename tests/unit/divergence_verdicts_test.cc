@@ -6,8 +6,12 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "server/replica/divergence/recovery_plan.h"
 #include "server/replica/divergence/verdicts.h"
 
 namespace fila::replica {
@@ -115,6 +119,39 @@ TEST(DivergenceVerdicts, OnlyTheVotersOfOneHistoryMakeItsMajority) {
         }
         return HasMajority(opponents);
       });
+}
+
+// Each leader's round and its number of entries. Nothing is known to be committed, as after a power failure.
+Lineage LogOfReigns(const std::vector<std::pair<uint64_t, LogIndex>>& reigns) {
+  Lineage log;
+  for (const auto& [round, entries] : reigns) {
+    log.accepted = {.round = round, .node = NodeId{3}};
+    for (LogIndex i = 0; i < entries; ++i) log.Extend(log.accepted, log.last_index + 1, /*mark=*/7);
+  }
+  return log;
+}
+
+// The logs are those of nodes 1, 2 and so on. The first three vote.
+std::string RecoveryWith(const std::vector<Lineage>& logs, const std::vector<NodeId>& at_odds = {}) {
+  RecoveryEvidence evidence{.voters = {NodeId{1}, NodeId{2}, NodeId{3}}, .logs = {}, .at_odds = at_odds};
+  for (uint32_t i = 0; i < logs.size(); ++i) evidence.logs[NodeId{i + 1}] = logs[i];
+  const RecoveryPlan plan = PlanRecovery(evidence);
+  if (plan.source != kNoNode) return absl::StrCat("from ", ToInt(plan.source));
+  const std::string status = storage::v1::ConfigurationStatus_Name(plan.refusal.status());
+  return absl::StrCat(status.substr(status.rfind('_') + 1), " ", absl::StrJoin(plan.refusal.nodes(), ","));
+}
+
+TEST(DivergenceVerdicts, ARecoveryNeedsAVoterWhoseLogCoversAllOthers) {
+  const Lineage early = LogOfReigns({{1, 5}});
+  const Lineage late = LogOfReigns({{1, 6}});
+  EXPECT_EQ(RecoveryWith({{}, late, early}), "from 2");
+  EXPECT_EQ(RecoveryWith({LogOfReigns({{1, 5}, {2, 1}}), {}, late}), "from 3") << "a barrier is worth less than a task";
+  EXPECT_EQ(RecoveryWith({LogOfReigns({{1, 5}, {2, 9}}), late, late}), "DIFFER 2,3") << "a disk from staging";
+  EXPECT_EQ(RecoveryWith({{}, {}, early, late}), "DIFFER 4") << "a standby has more";
+  EXPECT_EQ(RecoveryWith({{}, {}, late, early}), "from 3");
+  EXPECT_EQ(RecoveryWith({late, late}, {NodeId{3}}), "DIFFER 3");
+  EXPECT_EQ(RecoveryWith({late, late}), "MISSING 3");
+  EXPECT_EQ(RecoveryWith({{}, {}, {}}), "LOG ");
 }
 
 }  // namespace

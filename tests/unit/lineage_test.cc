@@ -42,6 +42,28 @@ TEST(Lineage, ANewLeaderCanDropOnlyWhatWasNotCommitted) {
   }
 }
 
+TEST(Lineage, CoversAnotherOnlyWithItsEntriesInDoubt) {
+  const Lineage newer = AfterReign(AfterReign({}, 1, 10), 2, 20);
+  Lineage older = AfterReign({}, 1, 11);
+  older.commit = 10;
+  EXPECT_FALSE(Covers(newer, older));
+  EXPECT_FALSE(Covers(older, newer));
+  older.CutAfter(10);
+  EXPECT_TRUE(Covers(newer, older));
+  EXPECT_FALSE(Covers(older, newer));
+  EXPECT_TRUE(Covers(older, {}));
+}
+
+TEST(Lineage, NeedNotCoverTheBarriersOfLeadersThatGotNoFurther) {
+  const Lineage full = AfterReign({}, 1, 12);
+  Lineage failed = AfterReign(AfterReign(AfterReign({}, 1, 10), 2, 1), 3, 1);
+  EXPECT_FALSE(Covers(full, failed)) << "they are committed";
+  failed.commit = 10;
+  EXPECT_TRUE(Covers(full, failed));
+  failed.reigns.back().mark = 0;
+  EXPECT_FALSE(Covers(full, failed)) << "the last entry may be a batch";
+}
+
 TEST(Lineage, AReignThatIsKnownOnlyInPartFitsTheWholeOne) {
   const Lineage whole = AfterReign({}, 1, 10);
   Lineage upgraded{.accepted = whole.accepted, .commit = 20};

@@ -62,6 +62,28 @@ bool AreOnTwoSides(const NodeStatus& one, const NodeStatus& other) {
   return !same_leader && one.node_id() != other.node_id() && (is_unchecked(one) || is_unchecked(other));
 }
 
+// An operator saves only the first node of a side. So once there is a choice, a log with entries in doubt that another
+// lacks can't share its side.
+bool NeedSavingApart(const NodeStatus& one, const NodeStatus& other) {
+  if (AreOnTwoSides(one, other)) return true;
+  const std::optional<Lineage> ours = DecodeLineage(one.lineage());
+  const std::optional<Lineage> theirs = DecodeLineage(other.lineage());
+  if (!ours || !theirs || (one.leader_id() != 0 && other.leader_id() != 0)) return false;
+  return Compare(*ours, *theirs) == Kinship::kOneHistory && !Covers(*ours, *theirs) && !Covers(*theirs, *ours);
+}
+
+std::vector<Side> Partition(const std::vector<ServerStatus>& nodes,
+                            bool (*apart)(const NodeStatus&, const NodeStatus&)) {
+  std::vector<Side> sides;
+  for (const ServerStatus& node : nodes) {
+    const auto differs = [&](const ServerStatus& other) { return apart(node.status, other.status); };
+    const auto side =
+        std::ranges::find_if(sides, [&](const Side& one) { return std::ranges::none_of(one.nodes, differs); });
+    (side == sides.end() ? sides.emplace_back() : *side).nodes.push_back(node);
+  }
+  return sides;
+}
+
 Common Briefly(Common common) {
   common.timeout = std::min(common.timeout, kSurveyTimeout);
   return common;
@@ -171,13 +193,8 @@ std::vector<Side> GroupByHistory(std::vector<ServerStatus> nodes) {
   std::erase_if(nodes, [](const ServerStatus& node) { return SelfIn(node.status).prepared_index() == 0; });
   // A short log can fit several sides, so it must not be the first of one.
   SortNewestFirst(nodes);
-  std::vector<Side> sides;
-  for (ServerStatus& node : nodes) {
-    const auto differs = [&node](const ServerStatus& other) { return AreOnTwoSides(node.status, other.status); };
-    const auto side =
-        std::ranges::find_if(sides, [&](const Side& one) { return std::ranges::none_of(one.nodes, differs); });
-    (side == sides.end() ? sides.emplace_back() : *side).nodes.push_back(std::move(node));
-  }
+  std::vector<Side> sides = Partition(nodes, AreOnTwoSides);
+  if (sides.size() > 1) sides = Partition(nodes, NeedSavingApart);
   for (Side& side : sides) SortNewestFirst(side.nodes);
   std::ranges::stable_sort(sides, {}, IdsOn);
   return sides;
