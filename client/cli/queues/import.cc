@@ -5,6 +5,8 @@
 #include <deque>
 #include <fstream>
 #include <map>
+#include <optional>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
@@ -14,6 +16,7 @@
 #include "client/cli/base/output.h"
 #include "client/cli/base/progress.h"
 #include "client/cli/base/stop_signals.h"
+#include "client/cli/queues/due_order.h"
 #include "client/cli/queues/json_objects.h"
 #include "client/cli/queues/saved_task.h"
 #include "client/cli/queues/task.h"
@@ -35,6 +38,9 @@ struct ImportSettings {
 
 constexpr size_t kBatchTasksMax = 1000;
 constexpr size_t kBatchBytes = size_t{256} << 10;  // a batch ends with the task that reaches this
+// How far the import reads ahead to find the newer task of a replace key.
+constexpr size_t kAheadTasksMax = 100'000;
+constexpr size_t kAheadBytes = size_t{64} << 20;
 
 // A line of the summary.
 struct Count {
@@ -45,33 +51,50 @@ struct Count {
 constexpr Count kAdded{"added", "added"};
 constexpr Count kWithoutSet{"added_without_set", "  without their set", " (it is not open here)"};
 constexpr Count kWithoutKey{"added_without_replace_key", "  without their replace key"};
+constexpr Count kWithoutWait{"added_without_wait", "  without their retry delay or snooze",
+                             " (to keep FIFO groups in order)"};
 constexpr Count kAlreadyThere{"already_there", "already there"};
 constexpr Count kAlreadyEnded{"already_ended", "already done or cancelled here"};
 constexpr Count kAlreadyDead{"already_dead", "already dead here", " (fila dlq redrive runs them again)"};
 constexpr Count kDead{"skipped_dead", "skipped, dead", " (--include-dead runs them again)"};
 constexpr Count kExpired{"skipped_expired", "skipped, expired", " (--include-dead runs them anyway)"};
 constexpr Count kEnded{"skipped_ended", "skipped, done or cancelled"};
+constexpr Count kReplaced{"skipped_replaced", "skipped, replaced", " (a newer saved task has their replace key)"};
 constexpr Count kConflicts{"conflicts", "not added, id taken", " (change their task_id in the file to add them)"};
-constexpr std::array kSummary = {&kAdded,       &kWithoutSet, &kWithoutKey, &kAlreadyThere, &kAlreadyEnded,
-                                 &kAlreadyDead, &kDead,       &kExpired,    &kEnded,        &kConflicts};
+constexpr std::array kSummary = {&kAdded,        &kWithoutSet,   &kWithoutKey,  &kWithoutWait,
+                                 &kAlreadyThere, &kAlreadyEnded, &kAlreadyDead, &kDead,
+                                 &kExpired,      &kEnded,        &kReplaced,    &kConflicts};
 
 // A task that was read and is not counted yet.
 struct Pending {
   SavedTask saved;
   uint64_t line = 0;
+  absl::Time due = absl::InfinitePast();  // in its new queue
   const Count* skipped = nullptr;
+  bool replaced = false;
   bool without_set = false;
+  bool without_wait = false;
 };
 
-const Count* WhySkipped(const SavedTask& saved, const ImportSettings& settings) {
+// A queue that gets tasks.
+struct Target {
+  std::optional<bool> ordered;   // whether its groups are; found out only if that matters
+  bool had_fifo_groups = false;  // where its tasks were saved
+  DueOrder due_order;
+};
+
+const Count* WhySkipped(const Pending& pending, const ImportSettings& settings) {
+  const SavedTask& saved = pending.saved;
+  if (pending.replaced) return &kReplaced;
   if (saved.state == v1::TASK_STATE_ACKED || saved.state == v1::TASK_STATE_CANCELLED) return &kEnded;
   if (settings.include_dead) return nullptr;
   if (saved.state == v1::TASK_STATE_DEAD) return &kDead;
   return saved.expires <= absl::Now() ? &kExpired : nullptr;
 }
 
-v1::NewTask TaskToSend(const Pending& pending, const ImportSettings& settings) {
+v1::NewTask TaskToSend(const Pending& pending, const DueOrder& due_order, const ImportSettings& settings) {
   v1::NewTask task = pending.saved.task;
+  if (pending.due != absl::InfinitePast()) *task.mutable_deliver_at() = ToProto(due_order.TimeFor(pending.due));
   if (pending.without_set) task.clear_set();
   // With its key, a saved task would cancel a newer one.
   if (!settings.keep_replace_keys) task.clear_replace_key();
@@ -87,6 +110,11 @@ const Count* CountOf(const v1::Receipt& receipt) {
   const v1::FirstTaskState state = receipt.first_state();
   if (state == v1::FIRST_TASK_STATE_DONE || state == v1::FIRST_TASK_STATE_CANCELLED) return &kAlreadyEnded;
   return state == v1::FIRST_TASK_STATE_DEAD ? &kAlreadyDead : &kAlreadyThere;
+}
+
+const Count* CountOf(v1::TaskState found) {
+  if (found == v1::TASK_STATE_ACKED || found == v1::TASK_STATE_CANCELLED) return &kAlreadyEnded;
+  return found == v1::TASK_STATE_DEAD ? &kAlreadyDead : &kAlreadyThere;
 }
 
 client::Options WithoutLog(client::Options options) {
@@ -131,34 +159,92 @@ class Importer {
       if (stopped_) return absl::CancelledError();
       if (more.ok() && !*more) return Flush();
       absl::StatusOr<SavedTask> saved = more.ok() ? ReadSavedTask(object) : more.status();
-      if (saved.ok() && !settings_.queue.empty()) saved->queue = settings_.queue;
-      if (!saved.ok() || saved->queue != queue_) {
+      if (!saved.ok() || saved->queue != saved_queue_) {
         if (absl::Status sent = Flush(); !sent.ok()) return sent;
         if (!saved.ok()) return saved.status();
-        queue_ = saved->queue;
+        saved_queue_ = saved->queue;
+        queue_ = settings_.queue.empty() ? saved_queue_ : settings_.queue;
         queue_was_full_ = false;
       }
       pending_bytes_ += saved->task.ByteSizeLong();
+      if (saved->in_fifo_group) targets_[queue_].had_fifo_groups = true;
       pending_.push_back({.saved = *std::move(saved), .line = input.line()});
-      if (pending_.size() < kBatchTasksMax && pending_bytes_ < kBatchBytes && !input.Drained()) continue;
+      if (!settings_.keep_replace_keys) FollowKey(pending_.back());
+      const bool reads_on = begun_.empty()
+                                ? pending_.size() < kBatchTasksMax && pending_bytes_ < kBatchBytes && !input.Drained()
+                                : pending_.size() < kAheadTasksMax && pending_bytes_ < kAheadBytes;
+      if (reads_on) continue;
       if (absl::Status sent = Flush(); !sent.ok()) return sent;
     }
   }
 
+  // The new queue gets no keys, so it can't keep the retry of an old payload from running after a newer one.
+  void FollowKey(Pending& newest) {
+    const std::string& key = newest.saved.task.replace_key();
+    if (key.empty() || newest.saved.state == v1::TASK_STATE_DEAD || WhySkipped(newest, settings_) != nullptr) return;
+    if (const auto older = begun_.find(key); older != begun_.end()) {
+      older->second->replaced = Outruns(newest.saved, older->second->saved, absl::Now());
+      begun_.erase(older);
+    }
+    if (newest.saved.begun) begun_[key] = &newest;
+  }
+
   // An error is about the first task that is still pending.
   absl::Status Flush() {
+    begun_.clear();
     while (!pending_.empty()) {
       if (stopped_) return absl::CancelledError();
-      // A batch may never fit into a small queue.
-      const size_t size = queue_was_full_ ? 1 : std::min(batch_tasks_, pending_.size());
+      const size_t size = NextBatchSize();
       absl::Status status = Send(size);
       batch_tasks_ = status.ok() ? std::min(2 * batch_tasks_, kBatchTasksMax) : 1;
       if (status.ok()) continue;
       if (client::OutcomeUnknown(status) || absl::IsUnavailable(status)) return status;
       if (client::ReasonOf(status) == "QUEUE_FULL") queue_was_full_ = true;
-      if (size == 1 && !GetPast(status)) return DescribeForTask(status, pending_.front().saved.task.payload().size());
+      if (size == 1) status = GetPast(status);
+      if (size == 1 && !status.ok()) return DescribeForTask(status, pending_.front().saved.task.payload().size());
     }
     pending_bytes_ = 0;
+    return absl::OkStatus();
+  }
+
+  size_t NextBatchSize() const {
+    if (queue_was_full_) return 1;  // a batch may never fit into a small queue
+    size_t size = 0;
+    for (size_t bytes = 0; size < std::min(batch_tasks_, pending_.size()) && bytes < kBatchBytes; ++size) {
+      bytes += pending_[size].saved.task.ByteSizeLong();
+    }
+    return size;
+  }
+
+  // Without the permission to ask, we assume FIFO groups: an early retry does less harm than a wrong order.
+  absl::Status FindOrder(Target& target) {
+    if (target.ordered.has_value()) return absl::OkStatus();
+    v1::GetQueueStatsRequest request;
+    request.set_queue(queue_);
+    const auto stats = client_.GetQueueStats(std::move(request));
+    const bool denied = absl::IsPermissionDenied(stats.status());
+    if (!stats.ok() && !denied && !absl::IsNotFound(stats.status())) return stats.status();
+    target.ordered = denied || (stats.ok() && stats->settings().ordered_groups());
+    return absl::OkStatus();
+  }
+
+  // A retry or a snooze blocks a FIFO group, but a delay does not: the group's other tasks would go first. Delaying
+  // these too would only let new tasks pass them all. So in such a group, the wait ends now.
+  absl::Status ChooseDue(Pending& pending, Target& target) {
+    const SavedTask& saved = pending.saved;
+    pending.due = std::max(saved.due, saved.group_due);
+    const absl::Time due_in_fifo = saved.begun ? absl::InfinitePast() : saved.due;
+    if (saved.task.group().empty() || (pending.due == due_in_fifo && !saved.in_fifo_group)) return absl::OkStatus();
+    if (absl::Status found = FindOrder(target); !found.ok()) return found;
+    if (target.had_fifo_groups && !*target.ordered) {
+      progress_.Say(absl::StrCat("the saved tasks were in FIFO groups, but queue ", queue_,
+                                 " has none; before its workers start, run: fila queue update ", queue_,
+                                 " --ordered-groups yes"));
+      target.ordered = true;
+    }
+    if (!*target.ordered) return absl::OkStatus();
+    pending.without_wait = pending.due > std::max(due_in_fifo, absl::Now());
+    pending.due = due_in_fifo;
     return absl::OkStatus();
   }
 
@@ -167,19 +253,28 @@ class Importer {
     v1::EnqueueBatchRequest request;
     request.set_queue(queue_);
     request.set_atomic(true);
+    Target& target = targets_[queue_];
+    std::vector<std::pair<absl::Time, absl::Time>> delays;  // as saved, and as sent
     for (size_t i = 0; i < size; ++i) {
-      pending_[i].skipped = WhySkipped(pending_[i].saved, settings_);
-      if (pending_[i].skipped == nullptr) *request.add_tasks() = TaskToSend(pending_[i], settings_);
+      Pending& pending = pending_[i];
+      pending.skipped = WhySkipped(pending, settings_);
+      if (pending.skipped != nullptr) continue;
+      if (absl::Status chosen = ChooseDue(pending, target); !chosen.ok()) return chosen;
+      const v1::NewTask& task = *request.add_tasks() = TaskToSend(pending, target.due_order, settings_);
+      if (task.has_deliver_at()) delays.emplace_back(pending.due, FromProto(task.deliver_at()));
     }
     std::vector<const Count*> answers;
     if (!request.tasks().empty()) {
+      const absl::Time began = absl::Now();
       const auto results = client_.EnqueueBatch(std::move(request));
+      const absl::Duration took = absl::Now() - began;
       if (!results.ok()) return results.status();
       for (const absl::StatusOr<client::Enqueued>& result : *results) {
         if (!result.ok()) return result.status();
         if (!result->receipt.duplicate()) warnings_.Read(result->receipt);
         answers.push_back(CountOf(result->receipt));
       }
+      for (const auto& [due, sent] : delays) target.due_order.Add(due, sent + took);
     }
     for (size_t i = 0, answer = 0; i < size; ++i) {
       CountFirst(pending_.front().skipped != nullptr ? pending_.front().skipped : answers.at(answer++));
@@ -187,18 +282,29 @@ class Importer {
     return absl::OkStatus();
   }
 
-  // Deals with a refusal of the first pending task. Returns false if the import has to stop.
-  bool GetPast(const absl::Status& refusal) {
+  // Deals with a refusal of the first pending task. Returns an error if the import has to stop.
+  absl::Status GetPast(const absl::Status& refusal) {
     const Pending& first = pending_.front();
     if (client::IsSetNotOpen(refusal) && !first.without_set) {
       for (Pending& other : pending_) other.without_set |= other.saved.task.set() == first.saved.task.set();
-      return true;
+      return absl::OkStatus();
     }
-    if (!absl::IsAlreadyExists(refusal)) return false;
+    if (!absl::IsAlreadyExists(refusal) && !absl::IsInvalidArgument(refusal)) return refusal;
+    // A queue can refuse a task that it has: no enqueue has made a set's follow-up, and limits can shrink.
+    v1::GetTaskRequest request;
+    request.set_queue(queue_);
+    request.set_task_id(first.saved.task.task_id());
+    const auto found = client_.GetTask(std::move(request));
+    if (client::OutcomeUnknown(found.status()) || absl::IsUnavailable(found.status())) return found.status();
+    if (found.ok() && IsSameTask(first.saved, *found)) {
+      CountFirst(CountOf(found->task().state()));
+      return absl::OkStatus();
+    }
+    if (!absl::IsAlreadyExists(refusal)) return refusal;
     progress_.Say(absl::StrCat(Place(first.line), ": not added: queue ", queue_, " has a task ",
                                first.saved.task.task_id(), " with another payload or other headers"));
     CountFirst(&kConflicts);
-    return true;
+    return absl::OkStatus();
   }
 
   void CountFirst(const Count* count) {
@@ -206,6 +312,7 @@ class Importer {
     ++counts_[count];
     if (count == &kAdded) {
       if (first.without_set) ++counts_[&kWithoutSet];
+      if (first.without_wait) ++counts_[&kWithoutWait];
       if (!settings_.keep_replace_keys && !first.saved.task.replace_key().empty()) ++counts_[&kWithoutKey];
     }
     pending_.pop_front();
@@ -247,7 +354,10 @@ class Importer {
   client::Client client_;
   std::deque<Pending> pending_;
   size_t pending_bytes_ = 0;
-  std::string queue_;  // of all pending tasks
+  std::map<std::string, Pending*> begun_;  // by replace key: pending tasks that a newer one may still outrun
+  std::string saved_queue_;                // of all pending tasks
+  std::string queue_;                      // which gets them
+  std::map<std::string, Target> targets_;
   bool queue_was_full_ = false;
   size_t batch_tasks_ = 1;
   std::map<const Count*, uint64_t> counts_;

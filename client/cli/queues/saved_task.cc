@@ -1,5 +1,6 @@
 #include "client/cli/queues/saved_task.h"
 
+#include <algorithm>
 #include <cmath>
 #include <optional>
 
@@ -31,6 +32,12 @@ struct Fields {
     return "";
   }
 
+  bool IsPositive(const char* name) const {
+    const nlohmann::json* value = Find(name);
+    Require(value == nullptr || value->is_number(), name, "a number");
+    return value != nullptr && value->is_number() && *value > 0;
+  }
+
   std::optional<absl::Time> Time(const char* name) const {
     if (Find(name) == nullptr) return std::nullopt;
     absl::Time time;
@@ -60,10 +67,32 @@ void ReadContent(const Fields& fields, v1::NewTask& task) {
   }
 }
 
+void ReadWaits(const Fields& fields, SavedTask& saved) {
+  bool has_delay = false;  // a slow redrive gives one to a task that has attempts
+  if (const nlohmann::json* waits = fields.Find("waits_for"); waits != nullptr && waits->is_array()) {
+    for (const nlohmann::json& object : *waits) {
+      const Fields wait{.object = object, .status = fields.status};
+      // A kind that was newer than the `fila` that saved it is a number.
+      const auto is = [kind = wait.Find("kind")](v1::WaitKind wanted) {
+        return kind != nullptr && *kind == v1::WaitKind_Name(wanted);
+      };
+      if (is(v1::WAIT_KIND_DELAY)) has_delay = true;
+      if (is(v1::WAIT_KIND_GROUP_ORDER)) saved.in_fifo_group = true;
+      if (is(v1::WAIT_KIND_GROUP_SNOOZE)) saved.group_due = wait.Time("until").value_or(saved.group_due);
+    }
+  }
+  const bool snoozed = fields.IsPositive("snoozes");
+  const nlohmann::json* retrying = fields.Find("retrying");  // since 0.6.0
+  saved.begun = saved.state == v1::TASK_STATE_LEASED ||
+                (saved.state == v1::TASK_STATE_DELAYED && !has_delay && (snoozed || fields.IsPositive("attempt"))) ||
+                (saved.state == v1::TASK_STATE_READY && (snoozed || (retrying != nullptr && *retrying == true)));
+}
+
 void ReadTimes(const Fields& fields, SavedTask& saved) {
+  saved.enqueued = fields.Time("enqueue_time").value_or(saved.enqueued);
   // For a leased task, this is the end of its lease.
   if (const auto due = fields.Time("due_time"); due.has_value() && saved.state != v1::TASK_STATE_LEASED) {
-    *saved.task.mutable_deliver_at() = ToProto(*due);
+    saved.due = *due;
   }
   // For a dead letter, this is the end of its retention.
   if (const auto expires = fields.Time("expire_time"); expires.has_value() && saved.state != v1::TASK_STATE_DEAD) {
@@ -93,6 +122,7 @@ void ReadDetails(const Fields& fields, SavedTask& saved) {
   saved.task.set_set(fields.Text("set"));
   saved.task.set_replace_key(fields.Text("replace_key"));
   ReadTimes(fields, saved);
+  ReadWaits(fields, saved);
 }
 
 absl::Status WrongListing(const char* why) {
@@ -119,6 +149,28 @@ absl::StatusOr<SavedTask> ReadSavedTask(const nlohmann::json& object) {
   ReadContent(outer, saved.task);
   if (!status.ok()) return status;
   return saved;
+}
+
+bool Outruns(const SavedTask& newer, const SavedTask& older, absl::Time now) {
+  if (newer.begun) return true;
+  const absl::Time newer_due = std::max({now, newer.due, newer.group_due});
+  const absl::Time older_due = std::max({now, older.due, older.group_due});
+  if (newer_due != older_due) return newer_due < older_due;
+  if (newer.task.priority() != older.task.priority()) return newer.task.priority() > older.task.priority();
+  return newer.task.group() != older.task.group();
+}
+
+bool IsSameTask(const SavedTask& saved, const v1::GetTaskResponse& found) {
+  const auto& headers = saved.task.headers();
+  // A task that has ended has lost its content. For a set's follow-up, the queue can't compare it either.
+  if (found.task().state() == v1::TASK_STATE_ACKED || found.task().state() == v1::TASK_STATE_CANCELLED) {
+    return headers.contains("fila-set") && saved.enqueued == FromProto(found.task().enqueue_time());
+  }
+  const auto is_saved = [&headers](const auto& header) {
+    return headers.contains(header.first) && headers.at(header.first) == header.second;
+  };
+  return found.payload() == saved.task.payload() && found.headers().size() == headers.size() &&
+         std::all_of(found.headers().begin(), found.headers().end(), is_saved);
 }
 
 }  // namespace fila::cli

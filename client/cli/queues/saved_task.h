@@ -15,12 +15,24 @@ namespace fila::cli {
 struct SavedTask {
   std::string queue;
   v1::TaskState state = v1::TASK_STATE_UNSPECIFIED;
+  absl::Time enqueued = absl::InfinitePast();
+  absl::Time due = absl::InfinitePast();        // the end of its delay, retry delay or snooze
+  absl::Time group_due = absl::InfinitePast();  // the end of its group's snooze
   absl::Time expires = absl::InfiniteFuture();
-  v1::NewTask task;  // without a ttl, which depends on when it is sent
+  bool begun = false;          // it is leased, or has failed or was snoozed and will be delivered again
+  bool in_fifo_group = false;  // known only if it waited for another task of its group
+  v1::NewTask task;            // without deliver_at and ttl, which depend on where and when it is sent
 };
 
 // INVALID_ARGUMENT names the first field that is wrong. Ignores unknown fields, because later releases add some.
 absl::StatusOr<SavedTask> ReadSavedTask(const nlohmann::json& object);
+
+// For two tasks with the same replace key: whether `newer` could start before `older` does. Their queue would then have
+// cancelled `older`, so that the newest payload runs last.
+bool Outruns(const SavedTask& newer, const SavedTask& older, absl::Time now);
+
+// Whether `found`, which has the id of the saved task, is that task.
+bool IsSameTask(const SavedTask& saved, const v1::GetTaskResponse& found);
 
 }  // namespace fila::cli
 

@@ -7,14 +7,15 @@ import signal
 import subprocess
 import sys
 import unittest
-from datetime import datetime
+from datetime import datetime, timedelta, timezone
 
 sys.path.append(f"{sys.path[0]}/../..")
 
 from harness import FILA, FILAD, PATIENCE_SECONDS, free_ports, main, manual, wait_until
-from harness.cluster import Cluster, own_environment
+from harness.cluster import Cluster, caller, own_environment
 
 PAST = "2020-01-01T00:00:00Z"
+SOON = (datetime.now(timezone.utc) + timedelta(hours=1)).isoformat()
 
 
 def saved(task_id, payload="hello", state="READY", **fields):
@@ -100,6 +101,40 @@ class Import(unittest.TestCase):
         self.assertEqual(list(self.tasks()), ["new", "a", "old", "b"])
         self.check(lines(saved("wanted", replace_key="page")), "--keep-replace-keys", added=1)
         self.assertNotIn("new", self.tasks())
+
+    def test_a_retry_stays_first_in_its_fifo_group(self):
+        retry = saved("open", state="DELAYED", group="ana", attempt=1, due_time=SOON)  # old releases saved no more
+        behind = saved("close", group="ana", waits_for=[{"kind": "WAIT_KIND_GROUP_ORDER"}, {"kind": 99}])
+        self.cluster.fila("queue", "create", "mail", "--ordered-groups", "yes")
+        self.check(lines(retry), added=1, added_without_wait=1)
+        self.cluster.fila("enqueue", "--queue", "mail", "--group", "ana", "later")
+        self.assertEqual(self.cluster.fila("work", "--queue", "mail", "--exec", "xargs"), "hello\n")
+        self.assertEqual(self.check(lines(retry), "--queue", "fair", added=1), "")
+        self.assertEqual(self.tasks("fair")["open"]["state"], "TASK_STATE_DELAYED")
+        said = self.check(lines(retry, behind), "--queue", "bare", added=2, added_without_wait=1)
+        self.assertRegex(said, r"\A.*fila queue update bare --ordered-groups yes\n\Z")
+
+    def test_tasks_that_are_due_together_become_ready_in_their_order(self):
+        self.check(lines(*(saved(str(number), state="DELAYED", due_time=SOON) for number in range(3000))), added=3000)
+        times = [datetime.fromisoformat(task["due_time"]) for task in self.tasks().values()]
+        self.assertTrue(times == sorted(times))
+        self.assertAlmostEqual(times[-1], datetime.fromisoformat(SOON), delta=timedelta(seconds=PATIENCE_SECONDS))
+
+    def test_a_producer_can_import_and_keeps_the_order(self):
+        self.cluster = self.enterContext(Cluster((1,)).guard(
+            "of-admin", caller("admin", "of-admin", admin=["*"]), caller("shop", "of-shop", enqueue=["*"])))
+        (self.cluster.folder / "token").write_text("of-shop")
+        self.check(lines(saved("a", state="DELAYED", group="ana", snoozes=1, due_time=SOON), saved("a", "other")),
+                   code=1, added=1, added_without_wait=1, conflicts=1)
+
+    def test_a_follow_up_is_a_conflict_only_if_it_differs(self):
+        self.cluster.call("sets", {"name": "album", "queue": "mail", "task": {
+            "headers": {f"h{number}": "" for number in range(64)}}})  # with the set's own, more than an enqueue takes
+        self.cluster.call("sets", {"name": "small", "queue": "mail", "task": {}})
+        for name in "album", "small":
+            self.cluster.call(f"sets/{name}:close", {})
+        large, small = self.cluster.json("task", "list", "mail", "--payload")
+        self.check(lines(large, small, small | {"payload": "other"}), code=1, already_there=2, conflicts=1)
 
     def test_a_task_joins_its_set_if_that_is_open(self):
         self.cluster.call("sets", {"name": "open"})
