@@ -10,6 +10,7 @@
 #include "absl/time/clock.h"
 #include "common/base/uuid.h"
 #include "common/text/cut_text.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/requests/bounds.h"
 #include "server/requests/enqueue_plan.h"
 
@@ -165,9 +166,11 @@ Error InFollowUp(Error error, int position) {
   return InField(absl::StrCat("follow_ups[", position, "]"), std::move(error));
 }
 
-// Every repeat of the call must name the same task. No other lease has this token.
+// Every repeat of the call must name the same task. No other lease of this cluster has the token. But imported tasks
+// bring their ids from a cluster that has used the same tokens, so the finished task's id goes in too.
 std::string IdAfter(const v1::LeaseRef& lease, int position) {
-  return absl::StrCat("after-", lease.lease_token(), "-", position);
+  return absl::StrCat("after-", lease.lease_token(), "-", position, "-",
+                      absl::Hex(Crc32c(lease.task_id()), absl::kZeroPad8));
 }
 
 }  // namespace

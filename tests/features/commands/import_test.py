@@ -153,6 +153,14 @@ class Import(unittest.TestCase):
         self.assertEqual({task["task_id"] for task in self.cluster.json("task", "list", "--all-queues")}, {"a", "b"})
         self.check("\r\n", code=3)
 
+    def test_the_ids_of_imported_next_tasks_are_not_given_out_again(self):
+        old = self.enterContext(Cluster((1,)))
+        for cluster, task in (old, "first"), (self.cluster, "second"):
+            cluster.fila("enqueue", "--queue", "start", "--task-id", task, "same")
+            cluster.fila("work", "--queue", "start", "--count", "1", "--exec", "cat", "--then", "mail")
+        self.check(old.fila("task", "list", "--queue", "mail", "--json", "--payload"), added=1)
+        self.assertEqual(len(self.tasks()), 2)
+
     def test_no_task_overtakes_one_that_does_not_fit(self):
         self.cluster.fila("queue", "create", "mail", "--max-bytes", "500")
         text = lines(saved("a"), saved("large", "x" * 499), saved("b"))
