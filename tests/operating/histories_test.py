@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """Disks disagree: they have run elsewhere, or come from snapshots. The operator does what `fila status` says."""
 
-import shutil
 import subprocess
 import sys
 import unittest
@@ -111,18 +110,46 @@ class TwoHistories(Mistakes):
         cluster.wait_ready()
         self.assertEqual(self.assert_heals(cluster, {"kept"}), [])
 
-    def test_a_restored_node_that_lists_the_old_machines_goes_on_when_they_boot(self):
+    def test_a_voter_that_restores_alone_takes_no_clients_and_is_set_aside(self):
         cluster = self.three()
         cluster.shell("fila cluster snapshot backup")
-        stop_all(cluster)
-        shutil.rmtree(cluster.folder / "1")
-        cluster.start(1, "--restore", cluster.folder / "backup", peers=())
-        add(cluster, "restored", node=1)
+        lose(cluster, 1)
+        restore = ("--restore", cluster.folder / "backup")
+        cluster.start(1, *restore, peers=())
+        cluster.wait_ready()
+        add(cluster, "stray", node=1)
+        add(cluster, *"abc")
+        wait_for_sides(cluster, ([1], "serves", 2), ([2, 3], "serves", 4))
+        self.assertEqual(cluster.view(2)["members"][0]["data_verdict"], "DATA_VERDICT_MAY_LEAD_ALONE")
+        for words in ("snapshot /dev/null", "verify", "can-stop --node 2", "add-member 4", "remove-member 1",
+                      "replace-member --node 1"):
+            done = cluster.run("cluster", *words.split())
+            self.assertEqual((done.returncode, "both serve" in done.stderr), (1, True), (words, done.stderr))
+        real = f"{cluster.address(2)},{cluster.address(3)}"
+        self.assertIn("saved 4 tasks", cluster.fila("--server", real, "cluster", "snapshot", "/dev/null"))
         cluster.stop(1)
-        cluster.start_all().wait_ready()
-        wait_until("it has met them", lambda: all(node["other_history"] for node in cluster.view(1)["non_voters"]))
-        wait_for_sides(cluster, ([1], "serves", 2), ([2, 3], "serves", 1))
-        self.assertIn("serves, restored", cluster.fila("status"))
+        cluster.start(1, *restore)
+        wait_for_sides(cluster, ([1], "set aside", 2), ([2, 3], "serves", 4))
+        self.assertEqual(cluster.view(1)["members"][0]["data_verdict"], "DATA_VERDICT_SET_ASIDE")
+        self.assert_keeps(cluster, 2, {"kept", *"abc"}, saved={"stray"})
+
+    def test_no_recovery_drops_what_was_confirmed_just_before_a_power_failure(self):
+        cluster, staging = self.three(), Cluster()
+        self.addCleanup(staging.close)
+        cluster.shell(f"cp -a --sparse=always 1 2 3 {staging.folder}")
+        for task in "abc":
+            add(staging.start_all(), task)
+            stop_all(staging)
+        add(cluster, "production")
+        for node in ALL:
+            cluster.kill(node)
+        cluster.shell(f"rm -r 1 && mv {staging.folder}/1 1")
+        cluster.start_all()
+        wait_until("the status shows the sides", lambda: cluster.status()["sides"])
+        self.assertEqual(cluster.run("cluster", "recover").returncode, 1)
+        with self.assertRaisesRegex(Refused, "CANNOT_RECOVER"):
+            cluster.call("cluster:replace", {"node_id": 1, "recover": True}, node=1)
+        self.assert_keeps(cluster, cluster.status()["sides"][1]["nodes"][0], {"kept", "production"}, saved=set("abc"))
 
 
 class OneHistory(Mistakes):
