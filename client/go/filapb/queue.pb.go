@@ -1872,8 +1872,8 @@ type CompleteAndEnqueueRequest struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The task that is done.
 	Lease *LeaseRef `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`
-	// 1-1,000 tasks for any queues, 4 MiB in total. If one has no task_id, it gets one such as "after-4-0", which is the same
-	// in every repeat of this call.
+	// 1-1,000 tasks for any queues, 4 MiB in total. If one has no task_id, it gets one such as "after-4-0-2a94b2e9",
+	// which is the same in every repeat of this call.
 	FollowUps     []*EnqueueRequest `protobuf:"bytes,3,rep,name=follow_ups,json=followUps,proto3" json:"follow_ups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
