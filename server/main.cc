@@ -334,7 +334,8 @@ class Process {
                    std::move(storage_.recovered),
                    storage_.journal.get(),
                    storage_.store.get(),
-                   &states_};
+                   &states_,
+                   NodeId{config_.standby}};
   const std::unique_ptr<transport::Mesh> mesh_ = transport::Mesh::Make(mesh_options_, &node_);
   node::StateGiver state_giver_{storage_.store.get(), &hold_, [this] { return node_.ClusterId(); },
                                 mesh_options_.peers};

@@ -107,9 +107,10 @@ void AddCondition(const NodeFacts& facts, const v1::Member& node, ProblemList* p
 }
 
 // Nodes without a vote do no harm, but somebody has a step left to take.
-void AddNonVoters(const ClusterStatus& status, v1::Membership membership, const char* kind, ProblemList* problems) {
+void AddNonVoters(const NodeFacts& facts, v1::Membership membership, const char* kind, ProblemList* problems) {
   Ids ids;
-  for (const v1::Member& node : status.non_voters()) {
+  for (const v1::Member& node : facts.status.non_voters()) {
+    if (NodeId{node.node_id()} == facts.standby && membership != v1::MEMBERSHIP_ABSENT) continue;  // as intended
     if (node.membership() == membership) ids.push_back(node.node_id());
   }
   if (ids.empty()) return;
@@ -148,9 +149,9 @@ std::vector<v1::HealthProblem> JudgeNodes(const NodeFacts& facts) {
   }
   for (const std::string& text : status.warnings())
     problems.push_back(FromWarning("cluster_warning", kWarning, {}, text));
-  AddNonVoters(status, v1::MEMBERSHIP_JOINING, "joining", &problems);
-  AddNonVoters(status, v1::MEMBERSHIP_REMOVED, "removed", &problems);
-  AddNonVoters(status, v1::MEMBERSHIP_ABSENT, "absent", &problems);
+  AddNonVoters(facts, v1::MEMBERSHIP_JOINING, "joining", &problems);
+  AddNonVoters(facts, v1::MEMBERSHIP_REMOVED, "removed", &problems);
+  AddNonVoters(facts, v1::MEMBERSHIP_ABSENT, "absent", &problems);
   return problems;
 }
 

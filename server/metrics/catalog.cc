@@ -88,6 +88,11 @@ Samples Lags(const Measured& node) {
   return samples;
 }
 
+Samples StandbyLag(const Measured& node) {
+  if (!node.reading.standby_lag.has_value()) return {};
+  return {Of(*node.reading.standby_lag, {Name(node.reading.standby)})};
+}
+
 Samples Reachable(const Measured& node) {
   Samples samples;
   for (const PeerReading& peer : node.reading.peers) samples.push_back(Of(peer.reachable, {Name(peer.id)}));
@@ -214,11 +219,12 @@ std::vector<Metric> ClusterMetrics() {
       Metric("fila_epoch_round", Type::kGauge, {}, "Round of the epoch of this node's log: the 4 in epoch 4.3.",
              [](const Measured& node) { return Samples{Of(node.reading.epoch.round)}; }),
       Metric("fila_peer_reachable", Type::kGauge, {"peer"},
-             "1 if this node hears the peer over their direct link, else 0. Only for voters.", Reachable),
+             "1 if this node hears the peer over their direct link, else 0. Only for voters, and not on the standby.",
+             Reachable),
       Metric("fila_voters", Type::kGauge, {}, "How many nodes vote, as far as this node knows.",
              Field<&Reading::voters>),
       Metric("fila_non_voter", Type::kGauge, {"node", "state"},
-             "1 for each listed node that does not vote: it is joining, removed or absent.", NonVoters),
+             "1 for each listed node that does not vote: it is joining, removed, absent or the standby.", NonVoters),
   };
 }
 
@@ -234,6 +240,10 @@ std::vector<Metric> LogMetrics() {
              "Log entries that the node's disk lacks, as of the last heartbeat. The leader reports this for each "
              "follower, a follower for itself.",
              Lags),
+      Metric("fila_standby_lag_seconds", Type::kGauge, {"node"},
+             "The standby has all that was committed until this long ago; +Inf if no such time is known. The leader "
+             "and the standby report this.",
+             StandbyLag),
       Metric("fila_prepare_duration_seconds", Type::kHistogram, {},
              "Time from appending an entry at the leader until a majority has it on disk.",
              Field<&Instruments::prepare>, kNanosecond),

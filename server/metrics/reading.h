@@ -93,6 +93,8 @@ struct Reading {
   std::vector<PeerReading> peers;                          // the other voters, sorted by id
   std::optional<uint64_t> voters;                          // empty until this node belongs to a cluster
   std::vector<std::pair<NodeId, std::string>> non_voters;  // and their states; can include this node
+  NodeId standby = kNoNode;
+  std::optional<absl::Duration> standby_lag;  // only on the leader and on the standby; can be infinite
 
   size_t calls_waiting = 0;  // calls that wait for a leader
   size_t mail_kept = 0;      // messages kept for unreachable nodes

@@ -23,7 +23,7 @@ constexpr uint64_t kRoundHereBytesMax = 64 << 10;
 }  // namespace
 
 Node::Node(HousekeeperOptions housekeeping, replica::Options options, replica::Recovered recovered,
-           journal::Journal* journal, store::Store* store, StateTransfer* states)
+           journal::Journal* journal, store::Store* store, StateTransfer* states, NodeId standby)
     : data_dir_(housekeeping.data_dir),
       has_peers_(options.members.size() > 1),
       recovered_commit_(std::max(recovered.log.commit, recovered.applied.index)),
@@ -31,6 +31,7 @@ Node::Node(HousekeeperOptions housekeeping, replica::Options options, replica::R
       journal_(journal),
       store_(store),
       states_(states),
+      standby_(standby),
       events_(options.id, [this](int64_t cluster_us) { return published_.wall_time().ToWall(cluster_us); }),
       reads_(StoreReads::Of(
           store, [this] { return published_.ClusterTimeUs(MonotonicNow()); }, &published_.wall_time())),
@@ -75,6 +76,7 @@ void Node::Start(transport::Mesh* mesh, std::function<void()> on_change) {
   outputs.tick = [this, on_change](const replica::View& view) {
     housekeeper_.Tick(view.wanted_from);
     rates_.Sample(MonotonicNow());
+    if (standby_.id() != kNoNode) standby_.Look(MonotonicNow(), loop_.ClusterStatus());
     on_change();  // the beginning and the end of a restore change ready(), but not the leader
   };
   outputs.leadership_changed = std::move(on_change);

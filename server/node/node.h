@@ -35,6 +35,7 @@
 #include "server/node/published.h"
 #include "server/node/queue_survey.h"
 #include "server/node/restorer.h"
+#include "server/node/standby_watch.h"
 #include "server/node/state_transfer.h"
 #include "server/node/store_reads.h"
 #include "server/node/ticker.h"
@@ -54,9 +55,9 @@ inline constexpr absl::Duration kStallLimit = absl::Seconds(10);
 class Node final : public api::Backend, public transport::PeerEvents {
  public:
   // `journal`, `store` and `states` outlive the node; `journal` isn't started yet. Without `states`, the node can't
-  // copy another node's task state.
+  // copy another node's task state. `standby` changes only metrics and health.
   Node(HousekeeperOptions housekeeping, replica::Options options, replica::Recovered recovered,
-       journal::Journal* journal, store::Store* store, StateTransfer* states = nullptr);
+       journal::Journal* journal, store::Store* store, StateTransfer* states = nullptr, NodeId standby = kNoNode);
   // Calls Stop.
   ~Node() override;
 
@@ -182,6 +183,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
 
   metrics::Instruments instruments_;
   metrics::TaskRates rates_{&instruments_};
+  StandbyWatch standby_;
   EventHub events_;
   Inbox inbox_;
   Published published_;

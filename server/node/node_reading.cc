@@ -38,7 +38,8 @@ void ReadOwnClock(const v1::Member& self, metrics::Reading* reading) {
   reading->clock_error = FromProto(self.clock_error());
 }
 
-const char* StateOfNonVoter(const v1::Member& node) {
+const char* StateOfNonVoter(const v1::Member& node, NodeId standby) {
+  if (NodeId{node.node_id()} == standby) return "standby";
   if (node.membership() == v1::MEMBERSHIP_JOINING) return "joining";
   return node.membership() == v1::MEMBERSHIP_REMOVED ? "removed" : "absent";
 }
@@ -64,7 +65,7 @@ void ReadMembers(const v1::GetClusterStatusResponse& status, metrics::Reading* r
   if (leader_heard) reading->own_lag = Behind(last_of_leader, reading->prepared);
   if (!status.cluster_id().empty()) reading->voters = status.members_size();
   for (const v1::Member& node : status.non_voters()) {
-    reading->non_voters.emplace_back(NodeId{node.node_id()}, StateOfNonVoter(node));
+    reading->non_voters.emplace_back(NodeId{node.node_id()}, StateOfNonVoter(node, reading->standby));
     if (node.node_id() == status.node_id()) ReadOwnClock(node, reading);
   }
 }
@@ -90,7 +91,14 @@ metrics::Reading Node::Read(const metrics::WorkersOf& workers_of) {
   reading.calls_open = loop_.calls_open();
   reading.section_wanted = view.section_wanted;
   reading.section_held = view.in_section;
+  reading.standby = standby_.id();
   ReadMembers(status, &reading);
+  if (const std::optional<absl::Duration> lag = standby_.Look(MonotonicNow(), status)) {
+    // A follower that is cut off would blame the standby.
+    if (reading.self == reading.leader || reading.self == reading.standby) reading.standby_lag = lag;
+    // A standby that is cut off would blame the voters.
+    if (reading.self == reading.standby) reading.peers.clear();
+  }
   reading.cluster_time_lag = FromProto(status.cluster_time_lag());
   reading.tasks = store_->task_count();
   reading.queues = survey_.Read(workers_of);
@@ -105,7 +113,7 @@ metrics::Reading Node::Read(const metrics::WorkersOf& workers_of) {
 
 v1::GetHealthResponse Node::Health(const metrics::WorkersOf& workers_of) {
   const std::shared_ptr<const health::Findings> findings = survey_.Judge(workers_of);
-  health::NodeFacts nodes{.status = ClusterStatus(), .now = absl::Now()};
+  health::NodeFacts nodes{.status = ClusterStatus(), .now = absl::Now(), .standby = standby_.id()};
   std::error_code unknown;
   if (const auto disk = std::filesystem::space(data_dir_, unknown); !unknown && disk.capacity > 0) {
     nodes.disk_free_share = static_cast<double>(disk.available) / static_cast<double>(disk.capacity);

@@ -68,6 +68,7 @@ struct NodeConfig {
   uint64_t max_request_bytes = uint64_t{4} << 20;
   uint64_t journal_retain = uint64_t{1} << 30;
   bool readmit_wiped = false;
+  uint32_t standby = 0;  // a node's id; 0: none
   uint32_t connections_max = 8'192;
   uint32_t connections_per_address_max = 1'024;
   uint32_t streams_per_address_max = 8'192;

@@ -259,6 +259,10 @@ std::vector<NodeSetting> RecoverySettings() {
       SwitchSetting("readmit_wiped",
                     "the leader admits a node's new disk on its own, without `fila cluster replace-member`",
                     &NodeConfig::readmit_wiped),
+      NumberSetting("standby",
+                    "id of a node that keeps a copy for a failover and is not meant to vote, or 0; set it alike on all "
+                    "nodes",
+                    &NodeConfig::standby, {0, kNodeIdMax}),
   };
 }
 

@@ -1,4 +1,4 @@
-// The parts of a node that need no replica: inbox, job thread, applier, disk gauge.
+// The parts of a node that need no replica: inbox, job thread, applier, disk gauge, standby watch.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -18,6 +18,7 @@
 #include "server/node/inbox.h"
 #include "server/node/job_thread.h"
 #include "server/node/published.h"
+#include "server/node/standby_watch.h"
 
 namespace fila::node {
 namespace {
@@ -298,6 +299,70 @@ TEST(Published, TheLamportClockMovesPastWhatItSaw) {
   published.Update(view);
   EXPECT_EQ(published.lamport(), 20u);
   EXPECT_EQ(published.NextLamport(5), 21u);
+}
+
+// Node 1 leads, and node 4 is the standby.
+class StandbyLag : public ::testing::Test {
+ protected:
+  StandbyLag() {
+    status_.set_leader_id(1);
+    status_.add_members()->set_node_id(1);
+    status_.mutable_members(0)->set_role(v1::MEMBER_ROLE_LEADER);
+    standby_->set_node_id(4);
+    standby_->set_membership(v1::MEMBERSHIP_JOINING);
+  }
+
+  void Has(LogIndex index) {
+    standby_->set_prepared_index(index);
+    standby_->set_committed_index(index);
+  }
+
+  absl::Duration SecondLater(LogIndex commit) {
+    status_.mutable_members(0)->set_committed_index(commit);
+    now_ += absl::Seconds(1);
+    return watch_.Look(now_, status_).value();
+  }
+
+  v1::GetClusterStatusResponse status_;
+  v1::Member* const standby_ = status_.add_non_voters();
+  StandbyWatch watch_{NodeId{4}};
+  absl::Time now_ = absl::UnixEpoch();
+};
+
+TEST_F(StandbyLag, GrowsWhileTheStandbyCopiesAtHalfSpeed) {
+  for (LogIndex second = 0; second <= 100; ++second) {
+    Has(5 * second);
+    EXPECT_EQ(SecondLater(10 * second), absl::Seconds((second + 1) / 2));
+  }
+  Has(1000);
+  EXPECT_EQ(SecondLater(1000), absl::ZeroDuration());
+}
+
+TEST_F(StandbyLag, IsNeverTooLowAfterHoursOfWrites) {
+  EXPECT_EQ(SecondLater(0), absl::ZeroDuration());
+  for (LogIndex second = 1; second < 10'000; ++second) SecondLater(second);
+  Has(9'000);
+  EXPECT_GE(SecondLater(10'000), absl::Seconds(1'000));
+  Has(10'000);
+  EXPECT_EQ(SecondLater(10'000), absl::ZeroDuration());
+}
+
+TEST_F(StandbyLag, IgnoresEntriesThatMayBeFromAFormerLeader) {
+  Has(10);
+  EXPECT_EQ(SecondLater(10), absl::ZeroDuration());
+  standby_->set_prepared_index(30);
+  EXPECT_EQ(SecondLater(20), absl::Seconds(1));
+}
+
+TEST_F(StandbyLag, IsInfiniteWithALostDiskOrAnotherHistory) {
+  Has(10);
+  EXPECT_EQ(SecondLater(10), absl::ZeroDuration());
+  Has(0);
+  EXPECT_EQ(SecondLater(10), absl::InfiniteDuration());
+  Has(10);
+  EXPECT_EQ(SecondLater(10), absl::ZeroDuration());
+  standby_->set_other_history(true);
+  EXPECT_EQ(SecondLater(10), absl::InfiniteDuration());
 }
 
 }  // namespace
