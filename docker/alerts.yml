@@ -5,10 +5,16 @@
 groups:
   - name: fila
     rules:
+      # The standby's target. FilaStandbyLags replaces a voter's alerts for it. While it is down, the last result stays.
+      - record: fila:standby
+        expr: >-
+          group by (job, namespace, cluster, instance) (
+            fila_standby_lag_seconds and on (job, namespace, cluster, instance, node) fila_build_info
+            or fila:standby and on (job, namespace, cluster, instance) up == 0)
       # A pod that is pending or gone is no target, so it has no `up`. Then only the other nodes can tell.
       - alert: FilaNodeDown
         expr: >-
-          (up{job=~"fila.*"} or up{app="fila"}) == 0
+          (up{job=~"fila.*"} or up{app="fila"}) == 0 unless on (job, namespace, cluster, instance) fila:standby
           or on (job, namespace, cluster) max by (job, namespace, cluster, peer) (fila_peer_reachable) == 0
         for: 1m
         labels: {severity: warning}
@@ -25,7 +31,9 @@ groups:
           summary: "no node knows a leader: no task can be enqueued or delivered. Start the missing nodes, or repair their links"
           runbook: "docs/operate/troubleshooting.md#there-is-no-leader"
       - alert: FilaNodeCutOff
-        expr: fila_has_leader == 0 and on (job, namespace, cluster) max by (job, namespace, cluster) (fila_has_leader) == 1
+        expr: >-
+          fila_has_leader == 0 and on (job, namespace, cluster) max by (job, namespace, cluster) (fila_has_leader) == 1
+          unless on (job, namespace, cluster, instance) fila:standby
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -39,7 +47,7 @@ groups:
           summary: "split brain: several nodes have claimed leadership for a minute. Check the setting peers of each, and their links"
           runbook: "docs/operate/membership.md#split-brain"
       - alert: FilaLeaderChangesOften
-        expr: increase(fila_leader_changes_total[15m]) > 5
+        expr: increase(fila_leader_changes_total[15m]) > 5 unless on (job, namespace, cluster, instance) fila:standby
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} saw {{ $value }} changes of the leader within 15 minutes. Find the cause with fila cluster events"
@@ -57,7 +65,7 @@ groups:
       - alert: FilaNodeBlank
         expr: >-
           fila_role{role="blank"} == 1 unless on (job, namespace, cluster, instance)
-          (fila_non_voter and on (job, namespace, cluster, instance, node) fila_build_info)
+          (fila_non_voter and on (job, namespace, cluster, instance, node) fila_build_info or fila:standby)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -86,6 +94,16 @@ groups:
         annotations:
           summary: "node {{ $labels.node }} lacks {{ $value }} entries of the leader's log. Check its disk and its link"
           runbook: "docs/operate/troubleshooting.md#the-cluster-is-slow"
+      - alert: FilaStandbyLags
+        # Without a leader, there is nothing new to copy.
+        expr: >-
+          max by (job, namespace, cluster, node) (fila_standby_lag_seconds) > 60
+          and on (job, namespace, cluster) fila_has_leader == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "standby {{ $labels.node }} is down, cut off or behind, so a failover would lose work. Start it, or check its link and disk"
+          runbook: "docs/operate/standby.md#watch-it"
       - alert: FilaSyncSlow
         expr: histogram_quantile(0.99, rate(fila_fsync_duration_seconds_bucket[5m])) > 0.1
         for: 5m

@@ -98,6 +98,26 @@ def lost_nodes_raise_no_alerts_for_their_consequences() -> None:
                      (10 * MINUTE, HOUR, {("FilaNodeDown", ""), ("FilaNoLeader", "")}))
 
 
+def copied_work(stage: Stage) -> Steps:
+    """Waits for the standby in each step, because a step looks like a silent link."""
+    def has_all() -> bool:
+        view = stage.view(1)
+        return all(node["reachable"] and node["committed_index"] == view["commit_index"] for node in view["non_voters"])
+
+    for _ in other_work(stage):
+        wait_until("the standby has all entries", has_all)
+        yield
+
+
+def a_standby_raises_nothing_until_it_is_down_and_then_only_its_own_alert() -> None:
+    with staged(30, flags=("--standby", "2")) as stage:
+        stage.join(2)
+        stage.play(copied_work(stage), 35 * MINUTE)
+        stage.kill(2)
+        stage.play(other_work(stage), 6 * MINUTE)
+        stage.expect((0, 35 * MINUTE, set()), (39 * MINUTE, HOUR, {("FilaStandbyLags", "")}))
+
+
 def ordinary_use(stage: Stage) -> Steps:
     stage.add(300, "payments", delay="172800s")
     stage.create("--rate", "10/h", queue="geocode")
@@ -143,7 +163,7 @@ def a_whole_day_of_that_raises_nothing() -> None:
 TESTS = (a_whole_day_of_that_raises_nothing, a_busy_cluster_with_a_few_failures_raises_nothing,
          an_outage_alerts_through_a_restart_and_until_its_repair, lost_nodes_raise_no_alerts_for_their_consequences,
          a_restarted_node_tells_an_outage_from_a_few_bad_tasks, the_table_has_every_story_and_every_alert_for_work,
-         every_summary_says_what_to_do)
+         a_standby_raises_nothing_until_it_is_down_and_then_only_its_own_alert, every_summary_says_what_to_do)
 
 if __name__ == "__main__":
     sys.exit(run({f"Alerts.{test.__name__}": test for test in TESTS}

@@ -118,6 +118,10 @@ def alerts_find_an_unfinished_change_of_the_voters(_):
     output_of("promtool", "test", "rules", TOP / "tests/observe/members.yml")
 
 
+def alerts_tell_a_standby_from_a_voter(_):
+    output_of("promtool", "test", "rules", TOP / "tests/observe/standby.yml")
+
+
 def alerts_find_a_failed_reload(_):
     output_of("promtool", "test", "rules", TOP / "tests/observe/reloads.yml")
 
@@ -125,7 +129,8 @@ def alerts_find_a_failed_reload(_):
 TESTS = (every_panel_has_data, every_alert_rule_can_be_evaluated, an_alert_names_the_queue_without_a_worker,
          alerts_report_the_lag_of_cluster_time, alerts_for_work_need_neither_new_nodes_nor_series_of_each_queue,
          alerts_tell_a_working_cluster_from_a_broken_one, alerts_keep_clusters_apart, alerts_find_the_pods_of_kubernetes,
-         alerts_find_an_unfinished_change_of_the_voters, alerts_find_a_failed_reload)
+         alerts_find_an_unfinished_change_of_the_voters, alerts_tell_a_standby_from_a_voter,
+         alerts_find_a_failed_reload)
 
 if __name__ == "__main__":
     with contextlib.ExitStack() as stack:
