@@ -24,13 +24,13 @@ class Servers(Cluster):
 
     def _place(self, node: int) -> list[str]:
         text = "".join(f"{name} = {value}\n" for name, value in self.settings[node].items())
-        text = self._on_loopback(text)
+        text = self._on_loopback(text).replace("/etc/fila", f"{self.folder}/etc-{node}")
         file = self.folder / f"{node}.toml"
-        file.write_text(re.sub(r"10\.0\.0\.\d", "127.0.0.1", text))
+        file.write_text(re.sub(r"10\.[01]\.0\.\d", "127.0.0.1", text))
         return ["--config", str(file), "--data_dir", f"{self.folder}/{node}", "--http_port", str(self.http_port(node))]
 
     def _on_loopback(self, text: str) -> str:
-        return re.sub(r"10\.0\.0\.(\d):50051", lambda found: self.address(int(found[1])), text)
+        return re.sub(r"10\.[01]\.0\.(\d):50051", lambda found: self.address(int(found[1])), text)
 
     def configure(self, *ids: int) -> None:
         for node in ids:
@@ -55,14 +55,19 @@ class Servers(Cluster):
                 self.settings[node][name] = " ".join(value)
             case ["sudo", "systemctl", "stop", "fila"] | ["sudo", "systemctl", "disable", "--now", "fila"]:
                 self.stop(node)
-            case ["sudo", "systemctl", "start" | "restart" as verb, "fila"]:
-                if verb == "restart":
+            case ["sudo", "systemctl", "start" | "restart", "fila"] | ["sudo", "systemctl", "enable", "--now", "fila"]:
+                if "restart" in command:
                     self.stop(node)
                 self.start(node)
                 self.view(node)  # systemctl returns once the node takes calls
             case ["sudo", "rm", "-r", "/var/lib/fila"]:
                 shutil.rmtree(self.folder / str(node))
-            case ["sudo", "mv", *_]:
+            case ["sudo", "install", "-o", "fila", *words, "/etc/fila/"]:
+                self.shell(f"install -D -t etc-{node} {' '.join(words)}")
+            case ["export", assignment]:
+                name, _, servers = self._on_loopback(assignment).partition("=")
+                self.environment[name] = servers
+            case ["sudo", "mv" | "fila", *_]:
                 self.shell(command.removeprefix("sudo ").replace("/var/lib/fila", str(node)))
             case ["fila", *_]:
                 self.shell(self._on_loopback(command).replace(" ID", f" {node}"))
