@@ -74,6 +74,7 @@ http::Response Monitoring::Readiness() const {
   }
   for (const v1::Member& member : status.non_voters()) {
     if (member.node_id() != status.node_id()) continue;
+    if (member.standby()) return {.status = kUnavailable, .body = "the node is a standby\n"};
     return {.status = kUnavailable,
             .body = member.membership() == v1::MEMBERSHIP_REMOVED
                         ? "the node was removed from the cluster\n"

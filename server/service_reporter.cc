@@ -53,7 +53,8 @@ std::string ServiceStatus(const v1::GetClusterStatusResponse& cluster) {
   std::string status = absl::StrCat("node ", cluster.node_id(), " ");
   for (const v1::Member& member : cluster.non_voters()) {
     if (member.node_id() != cluster.node_id()) continue;
-    status += member.membership() == v1::MEMBERSHIP_REMOVED ? "was removed, and " : "is joining, and ";
+    const bool removed = member.membership() == v1::MEMBERSHIP_REMOVED;
+    status += member.standby() ? "is a standby, and " : removed ? "was removed, and " : "is joining, and ";
   }
   if (cluster.leader_id() == 0) {
     absl::StrAppend(&status, "waits for a leader");

@@ -60,6 +60,13 @@ v1::HealthProblem SetAside(const v1::Member& node, v1::HealthLevel level) {
 
 v1::HealthProblem NoLeader(const ClusterStatus& status) {
   const bool connected = std::ranges::count_if(status.members(), &v1::Member::reachable) >= QuorumOf(status);
+  const auto may_vote = [](const v1::Member& node) {
+    return node.data_verdict() != v1::DATA_VERDICT_WIPED && node.data_verdict() != v1::DATA_VERDICT_OLDER_COPY;
+  };
+  if (std::ranges::count_if(status.members(), may_vote) < QuorumOf(status)) {
+    return OfNodes("no_leader", kCritical, {}, "No node leads",
+                   "Too few nodes can vote, so calls wait for an operator.");
+  }
   return OfNodes("no_leader", kCritical, {}, "No node leads",
                  connected ? "Calls wait while the nodes elect a leader."
                            : absl::StrCat("Calls wait until ", QuorumOf(status), " of the ", status.members_size(),
@@ -107,10 +114,10 @@ void AddCondition(const NodeFacts& facts, const v1::Member& node, ProblemList* p
 }
 
 // Nodes without a vote do no harm, but somebody has a step left to take.
-void AddNonVoters(const NodeFacts& facts, v1::Membership membership, const char* kind, ProblemList* problems) {
+void AddNonVoters(const ClusterStatus& status, v1::Membership membership, const char* kind, ProblemList* problems) {
   Ids ids;
-  for (const v1::Member& node : facts.status.non_voters()) {
-    if (NodeId{node.node_id()} == facts.standby && membership != v1::MEMBERSHIP_ABSENT) continue;  // as intended
+  for (const v1::Member& node : status.non_voters()) {
+    if (node.standby() && membership != v1::MEMBERSHIP_ABSENT) continue;  // as intended
     if (node.membership() == membership) ids.push_back(node.node_id());
   }
   if (ids.empty()) return;
@@ -149,9 +156,9 @@ std::vector<v1::HealthProblem> JudgeNodes(const NodeFacts& facts) {
   }
   for (const std::string& text : status.warnings())
     problems.push_back(FromWarning("cluster_warning", kWarning, {}, text));
-  AddNonVoters(facts, v1::MEMBERSHIP_JOINING, "joining", &problems);
-  AddNonVoters(facts, v1::MEMBERSHIP_REMOVED, "removed", &problems);
-  AddNonVoters(facts, v1::MEMBERSHIP_ABSENT, "absent", &problems);
+  AddNonVoters(status, v1::MEMBERSHIP_JOINING, "joining", &problems);
+  AddNonVoters(status, v1::MEMBERSHIP_REMOVED, "removed", &problems);
+  AddNonVoters(status, v1::MEMBERSHIP_ABSENT, "absent", &problems);
   return problems;
 }
 

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/cluster/ids.h"
 #include "fila/v1/cluster.pb.h"
 
 namespace fila::health {
@@ -14,7 +13,6 @@ struct NodeFacts {
   v1::GetClusterStatusResponse status;
   absl::Time now;              // by this node's clock
   double disk_free_share = 1;  // of this node
-  NodeId standby = kNoNode;
 };
 
 std::vector<v1::HealthProblem> JudgeNodes(const NodeFacts& facts);

@@ -260,6 +260,7 @@ v1::GetClusterStatusResponse Node::ClusterStatus() const {
   status.set_restore_problem(restore_problem());
   *status.mutable_rates() = rates_.Read(MonotonicNow());
   NoteUnfit(&status);
+  for (v1::Member& node : *status.mutable_non_voters()) node.set_standby(NodeId{node.node_id()} == standby_.id());
   if (const transport::Mesh* const mesh = mesh_.load()) {
     std::map<NodeId, std::string> urls = mesh->PageUrls();
     urls[NodeId{status.node_id()}] = mesh->page_url();

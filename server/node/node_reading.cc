@@ -113,7 +113,7 @@ metrics::Reading Node::Read(const metrics::WorkersOf& workers_of) {
 
 v1::GetHealthResponse Node::Health(const metrics::WorkersOf& workers_of) {
   const std::shared_ptr<const health::Findings> findings = survey_.Judge(workers_of);
-  health::NodeFacts nodes{.status = ClusterStatus(), .now = absl::Now(), .standby = standby_.id()};
+  health::NodeFacts nodes{.status = ClusterStatus(), .now = absl::Now()};
   std::error_code unknown;
   if (const auto disk = std::filesystem::space(data_dir_, unknown); !unknown && disk.capacity > 0) {
     nodes.disk_free_share = static_cast<double>(disk.available) / static_cast<double>(disk.capacity);

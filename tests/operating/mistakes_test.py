@@ -190,6 +190,7 @@ class LostMajority(Mistakes):
         wait_for_status(cluster, "fila cluster recover")
         status = cluster.status()
         self.assertEqual((status["node_id"], [queue["queue"] for queue in status["queues"]]), (3, ["default"]))
+        self.assertIn("Too few nodes can vote", str(status["health"]))
         self.assertIn("has no data yet", cluster.fila("--server", cluster.address(1), "status"))
         with self.assertRaisesRegex(Refused, "NO_LEADER"):
             cluster.call("queues/default/tasks/kept?consistency=READ_CONSISTENCY_LOCAL", node=1, repeat=())

@@ -70,6 +70,9 @@ class Guide(unittest.TestCase):
         wait_until("the standby has the task", lambda: (servers.metric(STANDBY, "fila_prepared_index") or 0) >= written)
         wait_until("it has no lag", lambda: lag(servers, STANDBY) == 0)
         servers.fila("cluster", "verify")
+        status = servers.fila("status")
+        self.assertRegex(status, r"(?m)^4 +\S+ +standby ")
+        self.assertNotIn("add-member", status)
 
         servers.kill(STANDBY)
         servers.fila("enqueue", "--queue", "mail", "--task-id", "lost", "x")

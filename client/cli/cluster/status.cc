@@ -49,6 +49,7 @@ constexpr char kClearBelow[] = "\033[J";
 constexpr char kColourOff[] = "\033[0m";
 
 std::string RoleOf(const v1::Member& member) {
+  if (member.standby() && member.membership() != v1::MEMBERSHIP_ABSENT) return "standby";
   if (member.membership() == v1::MEMBERSHIP_JOINING) return "joining";
   if (member.membership() == v1::MEMBERSHIP_REMOVED) return "removed";
   if (member.membership() == v1::MEMBERSHIP_ABSENT) return "absent";
@@ -131,6 +132,7 @@ Ink InkOf(const v1::Member& member) {
 std::string NonVoterAdviceOf(const v1::GetClusterStatusResponse& status) {
   std::map<v1::Membership, std::vector<uint32_t>> groups;
   for (const v1::Member& node : status.non_voters()) {
+    if (node.standby() && node.membership() != v1::MEMBERSHIP_ABSENT) continue;
     // Its condition says what to do first.
     const bool hindered =
         node.membership() == v1::MEMBERSHIP_ABSENT || DataVerdictOf(node) == v1::DATA_VERDICT_SET_ASIDE;

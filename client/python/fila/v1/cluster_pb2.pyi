@@ -237,7 +237,7 @@ class IntroduceNodeResponse(_message.Message):
     def __init__(self, already_known: bool = ...) -> None: ...
 
 class Member(_message.Message):
-    __slots__ = ["address", "clock_error", "clock_offset", "committed_index", "condition", "data_verdict", "down_since", "down_since_start", "feature_level", "http_url", "membership", "node_id", "other_history", "peer_address", "prepared_index", "reachable", "relay_id", "role", "unfit", "version"]
+    __slots__ = ["address", "clock_error", "clock_offset", "committed_index", "condition", "data_verdict", "down_since", "down_since_start", "feature_level", "http_url", "membership", "node_id", "other_history", "peer_address", "prepared_index", "reachable", "relay_id", "role", "standby", "unfit", "version"]
     ADDRESS_FIELD_NUMBER: _ClassVar[int]
     CLOCK_ERROR_FIELD_NUMBER: _ClassVar[int]
     CLOCK_OFFSET_FIELD_NUMBER: _ClassVar[int]
@@ -256,6 +256,7 @@ class Member(_message.Message):
     REACHABLE_FIELD_NUMBER: _ClassVar[int]
     RELAY_ID_FIELD_NUMBER: _ClassVar[int]
     ROLE_FIELD_NUMBER: _ClassVar[int]
+    STANDBY_FIELD_NUMBER: _ClassVar[int]
     UNFIT_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     address: str
@@ -276,9 +277,10 @@ class Member(_message.Message):
     reachable: bool
     relay_id: int
     role: MemberRole
+    standby: bool
     unfit: str
     version: str
-    def __init__(self, node_id: _Optional[int] = ..., address: _Optional[str] = ..., role: _Optional[_Union[MemberRole, str]] = ..., reachable: bool = ..., prepared_index: _Optional[int] = ..., committed_index: _Optional[int] = ..., condition: _Optional[str] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_error: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., relay_id: _Optional[int] = ..., version: _Optional[str] = ..., feature_level: _Optional[int] = ..., membership: _Optional[_Union[Membership, str]] = ..., unfit: _Optional[str] = ..., http_url: _Optional[str] = ..., peer_address: _Optional[str] = ..., other_history: bool = ..., down_since: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., down_since_start: bool = ..., data_verdict: _Optional[_Union[DataVerdict, str]] = ...) -> None: ...
+    def __init__(self, node_id: _Optional[int] = ..., address: _Optional[str] = ..., role: _Optional[_Union[MemberRole, str]] = ..., reachable: bool = ..., prepared_index: _Optional[int] = ..., committed_index: _Optional[int] = ..., condition: _Optional[str] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_error: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., relay_id: _Optional[int] = ..., version: _Optional[str] = ..., feature_level: _Optional[int] = ..., membership: _Optional[_Union[Membership, str]] = ..., unfit: _Optional[str] = ..., http_url: _Optional[str] = ..., peer_address: _Optional[str] = ..., other_history: bool = ..., down_since: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., down_since_start: bool = ..., data_verdict: _Optional[_Union[DataVerdict, str]] = ..., standby: bool = ...) -> None: ...
 
 class RemoveMemberRequest(_message.Message):
     __slots__ = ["node_id", "seen_configuration_index"]
