@@ -81,14 +81,18 @@ Kinship Compare(const Lineage& one, const Lineage& other) {
   return CompareUpTo(shared, newer, older);
 }
 
-bool Covers(const Lineage& log, const Lineage& other) {
-  LogIndex end = other.last_index;
-  for (auto reign = other.reigns.rbegin(); reign != other.reigns.rend() && end > other.commit; ++reign) {
+LogIndex LastMaybeConfirmed(const Lineage& log) {
+  LogIndex end = log.last_index;
+  for (auto reign = log.reigns.rbegin(); reign != log.reigns.rend() && end > log.commit; ++reign) {
     const bool only_barrier = reign->first == end && reign->mark != 0;
     if (!only_barrier) break;
     --end;
   }
-  return CompareUpTo(end, log, other) == Kinship::kOneHistory;
+  return end;
+}
+
+bool Covers(const Lineage& log, const Lineage& other) {
+  return CompareUpTo(LastMaybeConfirmed(other), log, other) == Kinship::kOneHistory;
 }
 
 std::string EncodeLineage(const Lineage& lineage) {

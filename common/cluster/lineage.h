@@ -52,8 +52,10 @@ enum class Kinship : uint8_t {
 };
 Kinship Compare(const Lineage& one, const Lineage& other);
 
-// Whether `log` is known to have every entry of `other` that may have been confirmed to a client. A node's commit index
-// lags, and a crash can set it back, so that is every entry but the BARRIERs of leaders that got no further.
+// The last entry that may have been confirmed to a client. A node's commit index lags, and a crash can set it back. So
+// that is the end of the log, without the BARRIERs of leaders that got no further.
+LogIndex LastMaybeConfirmed(const Lineage& log);
+// Whether `log` is known to have all entries of `other` up to that one.
 bool Covers(const Lineage& log, const Lineage& other);
 
 // Varints: accepted (round, node), commit, last index, last write, and the number of reigns. Then for each reign: its

@@ -202,6 +202,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void ReviewOwnDisk();
 
   // recovery.cc
+
   // Begins a recovery if the call asks for one. Returns false if it has refused the call.
   bool RecoverFor(SubmitCommand& call);
   void OnRecover(const peer::v1::Recover& recover);

@@ -46,10 +46,9 @@ void Replica::Impl::OnRecover(const peer::v1::Recover& recover) {
   // A snapshot can tear the last entries. If no peer has them either, they could never be repaired below a CONFIG.
   LogIndex base = std::max({IntactThrough(log_.last_index()), commit_, voters_.committed().index});
   for (const auto& [id, peer] : peers_) {
-    if (!peer.heartbeat || peer.heartbeat->set_aside() || !guard_.LineageOf(id) || !Reachable(id)) continue;
-    const bool is_prefix = log_.HashAt(peer.heartbeat->last_index()) == peer.heartbeat->last_hash();
-    const LogIndex shared = is_prefix ? peer.heartbeat->last_index() : guard_.LineageOf(id)->commit;
-    base = std::max(base, std::min(shared, log_.last_index()));
+    const std::optional<Lineage>& lineage = guard_.LineageOf(id);
+    if (!peer.heartbeat || !lineage || !Reachable(id) || !Covers(guard_.OwnLineage(), *lineage)) continue;
+    base = std::max(base, std::min<LogIndex>(peer.heartbeat->last_index(), LastMaybeConfirmed(*lineage)));
   }
   const Epoch epoch{.round = max_round_ + 1, .node = options_.id};
   guard_.OnRecovered();
