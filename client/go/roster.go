@@ -63,7 +63,9 @@ func (r *roster) mayBeReinstall(answer *clusterStatus) bool {
 
 // isWaryOf reports whether a client with so many given addresses asks its voters before it follows another cluster.
 func (r *roster) isWaryOf(answer *clusterStatus, given int) bool {
-	return r.mayBeWipedFounder(answer) || given > 1 && (r.claims(answer) || r.restored && len(r.voters) == 1)
+	// A restored single node keeps its clients from its old machines, but not from a cluster that serves.
+	keeps := r.restored && len(r.voters) == 1 && !isConclusive(answer)
+	return r.mayBeWipedFounder(answer) || given > 1 && (r.claims(answer) || keeps)
 }
 
 // keeps reports whether own, which can be nil, then keeps the client from following rival.

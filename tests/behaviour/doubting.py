@@ -131,7 +131,7 @@ def a_restored_single_node_outranks_a_survivor_without_a_leader(stage: Stage, cl
 
 
 @scenario(first_restore=(False,), second_restore=(True,))
-def a_client_stays_with_a_restored_node_when_old_machines_elect(stage: Stage, client: Library, again: bool) -> None:
+def a_client_leaves_a_restored_node_only_for_a_cluster_that_serves(stage: Stage, client: Library, again: bool) -> None:
     restored, _, old, voters = three(stage)
     link = stage.link(target=restored.address)
     voters |= {1: link.address, 2: free_address()}
@@ -139,12 +139,11 @@ def a_client_stays_with_a_restored_node_when_old_machines_elect(stage: Stage, cl
     old.says("old", voters, 0, restored=again)
     producer = client.producer(servers([old, link]), stage.queue)
     producer.add("echo")
-    old.says("old", voters, 3, restored=again)
     link.interrupt(0.3)
     producer.add("echo")
-    before = old.visits
-    wait_until("the client has asked twice more", lambda: producer.add("echo") and old.visits >= before + 2)
     assert not old.calls
+    old.says("old", voters, 3, restored=again)
+    wait_until("the client uses the cluster", lambda: producer.add("echo") and old.calls)
 
 
 @scenario(heavy=True)

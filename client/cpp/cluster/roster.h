@@ -57,7 +57,10 @@ class Roster {
 
   // Whether a client with so many `given` addresses asks its voters before it follows another cluster's answer.
   bool IsWaryOf(const v1::GetClusterStatusResponse& answer, size_t given) const {
-    return MayBeWipedFounder(answer) || (given > 1 && (Claims(answer) || (restored_ && voters_.size() == 1)));
+    // A restored single node keeps its clients from its old machines, but not from a cluster that serves.
+    const bool serves = answer.leader_id() != 0 && answer.members_size() > 1;
+    return MayBeWipedFounder(answer) ||
+           (given > 1 && (Claims(answer) || (restored_ && voters_.size() == 1 && !serves)));
   }
 
   // Whether a voter must then know a leader to keep the client.

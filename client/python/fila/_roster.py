@@ -59,7 +59,9 @@ class Roster(NamedTuple):
 
     def is_wary_of(self, status: Status, given: int) -> bool:
         """Whether a client with so many given addresses asks its voters before it follows this answer."""
-        is_disputed = self.claims(status) or (self.restored and len(self.voters) == 1)
+        # A restored single node keeps its clients from its old machines, but not from a cluster that serves.
+        serves = status.leader_id != 0 and len(status.members) > 1
+        is_disputed = self.claims(status) or (self.restored and len(self.voters) == 1 and not serves)
         return self.may_be_wiped_founder(status) or (given > 1 and status.cluster_id != self.cluster and is_disputed)
 
     def needs_leader_against(self, status: Status) -> bool:

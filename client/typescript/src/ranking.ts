@@ -39,7 +39,7 @@ const mayBeReinstalled = (lone: NodeStatus, known: NodeStatus): boolean => !lone
 
 /** Whether a client gives the cluster that it knows some time before it follows `rival`. */
 export const isWaryOf = (rival: NodeStatus, known: NodeStatus, given: number): boolean =>
-  mayHaveVoted(rival, known, given > 1) || (given > 1 && !!known.restored && known.members.length === 1);
+  mayHaveVoted(rival, known, given > 1) || (given > 1 && !!known.restored && known.members.length === 1 && !knowsLeaderOfSeveral(rival));
 
 /** Whether that cluster must then have a leader to keep the client. */
 export const needsLeaderAgainst = (rival: NodeStatus, known: NodeStatus): boolean => rival.leader_id !== 0 && !mayBeReinstalled(rival, known);

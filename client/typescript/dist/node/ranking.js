@@ -27,7 +27,7 @@ function mayHaveVoted(lone, known, hasSeveralAddresses) {
 }
 const mayBeReinstalled = (lone, known) => !lone.restored && mayHaveVoted(lone, known, true);
 /** Whether a client gives the cluster that it knows some time before it follows `rival`. */
-const isWaryOf = (rival, known, given) => mayHaveVoted(rival, known, given > 1) || (given > 1 && !!known.restored && known.members.length === 1);
+const isWaryOf = (rival, known, given) => mayHaveVoted(rival, known, given > 1) || (given > 1 && !!known.restored && known.members.length === 1 && !(0, exports.knowsLeaderOfSeveral)(rival));
 exports.isWaryOf = isWaryOf;
 /** Whether that cluster must then have a leader to keep the client. */
 const needsLeaderAgainst = (rival, known) => rival.leader_id !== 0 && !mayBeReinstalled(rival, known);

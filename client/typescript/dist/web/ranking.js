@@ -16,7 +16,7 @@ function mayHaveVoted(lone, known, hasSeveralAddresses) {
     return indexOf(known) > 0 || (hasSeveralAddresses && known.members.length > 1 && wasVoter);
 }
 const mayBeReinstalled = (lone, known) => !lone.restored && mayHaveVoted(lone, known, true);
-export const isWaryOf = (rival, known, given) => mayHaveVoted(rival, known, given > 1) || (given > 1 && !!known.restored && known.members.length === 1);
+export const isWaryOf = (rival, known, given) => mayHaveVoted(rival, known, given > 1) || (given > 1 && !!known.restored && known.members.length === 1 && !knowsLeaderOfSeveral(rival));
 export const needsLeaderAgainst = (rival, known) => rival.leader_id !== 0 && !mayBeReinstalled(rival, known);
 export function compare(one, other) {
     const prefer = (test) => Number(test(one, other)) - Number(test(other, one));
