@@ -31,10 +31,12 @@ def commands_pass_over_a_stray_node(stage: Stage, _: Library) -> None:
         assert "leader node 3" in run(stage, addresses, "status")[1], kind
         assert f"{stray.address} live, not ready" in run(stage, addresses, "health")[1], kind
         code, said = run(stage, addresses, "cluster", "can-stop", "--node", 2, "--wait", "0s")
-        assert code == 1 and "1 of 3 nodes would go on" in said, said
-        for words in ("--direct queue list", "cluster snapshot /dev/null"):
-            code, said = run(stage, addresses, *words.split())
-            assert code == 0, said
+        serves = kind != "set_aside"
+        assert code == 1 and ("both serve" if serves else "1 of 3 nodes would go on") in said, said
+        code, said = run(stage, addresses, "--direct", "queue", "list")
+        assert code == 0, said
+        code, said = run(stage, addresses, "cluster", "snapshot", "/dev/null")
+        assert (code, "both serve" in said) == (int(serves), serves), (kind, said)
         code, said = run(stage, addresses, "cluster", "snapshot", "--local", "/dev/null")
         assert code == 1 and "Name the node to save" in said, (kind, said)
         assert not stray.calls, (kind, stray.calls)

@@ -222,7 +222,7 @@ absl::Status CheckOneSideServes(const Common& common) {
   if (common.servers.size() < 2) return absl::OkStatus();
   std::vector<ServerStatus> led;
   for (absl::StatusOr<ServerStatus>& node : AskEach(Briefly(common), common.servers)) {
-    if (node.ok() && node->status.leader_id() != 0) led.push_back(*std::move(node));
+    if (node.ok() && node->status.leader_id() != 0 && !node->status.set_aside()) led.push_back(*std::move(node));
   }
   const std::vector<Side> sides = GroupByHistory(std::move(led));
   if (sides.size() < 2) return absl::OkStatus();
