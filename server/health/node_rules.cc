@@ -50,7 +50,7 @@ std::string NodesAre(const Ids& ids, const char* state) {
   return absl::StrCat("Nodes ", absl::StrJoin(ids.begin(), ids.end() - 1, ", "), " and ", ids.back(), " are ", state);
 }
 
-bool IsSetAside(const v1::Member& node) { return node.condition().starts_with("set aside: "); }
+bool IsSetAside(const v1::Member& node) { return node.data_verdict() == v1::DATA_VERDICT_SET_ASIDE; }
 int QuorumOf(const ClusterStatus& status) { return status.members_size() / 2 + 1; }
 
 v1::HealthProblem SetAside(const v1::Member& node, v1::HealthLevel level) {
@@ -58,19 +58,20 @@ v1::HealthProblem SetAside(const v1::Member& node, v1::HealthLevel level) {
                      absl::StrCat("node ", node.node_id(), " is ", IsSetAside(node) ? node.condition() : "set aside"));
 }
 
-v1::HealthProblem NoLeader(const ClusterStatus& status) {
-  const bool connected = std::ranges::count_if(status.members(), &v1::Member::reachable) >= QuorumOf(status);
+std::string WhatCallsWaitFor(const ClusterStatus& status) {
   const auto may_vote = [](const v1::Member& node) {
     return node.data_verdict() != v1::DATA_VERDICT_WIPED && node.data_verdict() != v1::DATA_VERDICT_OLDER_COPY;
   };
   if (std::ranges::count_if(status.members(), may_vote) < QuorumOf(status)) {
-    return OfNodes("no_leader", kCritical, {}, "No node leads",
-                   "Too few nodes can vote, so calls wait for an operator.");
+    return "Too few nodes can vote, so calls wait for an operator.";
   }
-  return OfNodes("no_leader", kCritical, {}, "No node leads",
-                 connected ? "Calls wait while the nodes elect a leader."
-                           : absl::StrCat("Calls wait until ", QuorumOf(status), " of the ", status.members_size(),
-                                          " nodes are connected."));
+  const auto connected = std::ranges::count_if(status.members(), &v1::Member::reachable);
+  if (status.cluster_id().empty() && connected < status.members_size()) {
+    return absl::StrCat("This node belongs to no cluster yet. A new one needs all ", status.members_size(), " nodes.");
+  }
+  if (connected >= QuorumOf(status)) return "Calls wait while the nodes elect a leader.";
+  return absl::StrCat("Calls wait until ", QuorumOf(status), " of the ", status.members_size(),
+                      " nodes are connected.");
 }
 
 void AddDown(const NodeFacts& facts, ProblemList* problems) {
@@ -108,6 +109,9 @@ void AddCondition(const NodeFacts& facts, const v1::Member& node, ProblemList* p
     problems->push_back(OfNodes("node_condition", kWarning, {id}, absl::StrCat("Node ", id, ": ", node.condition())));
   } else if (!node.unfit().empty() && node.reachable() && votes) {
     problems->push_back(OfNodes("node_unfit", kWarning, {id}, absl::StrCat("Node ", id, " ", node.unfit())));
+  } else if (node.standby() && !node.reachable()) {
+    problems->push_back(OfNodes("standby_down", kWarning, {id}, absl::StrCat("Node ", id, ", the standby, is down"),
+                                "The cluster works, but a failover would lose what has changed since."));
   } else if (id == facts.status.node_id() && facts.disk_free_share < kDiskShareMin) {
     problems->push_back(OfNodes("disk_low", kWarning, {id}, absl::StrCat("The disk of node ", id, " is almost full")));
   }
@@ -117,8 +121,7 @@ void AddCondition(const NodeFacts& facts, const v1::Member& node, ProblemList* p
 void AddNonVoters(const ClusterStatus& status, v1::Membership membership, const char* kind, ProblemList* problems) {
   Ids ids;
   for (const v1::Member& node : status.non_voters()) {
-    if (node.standby() && membership != v1::MEMBERSHIP_ABSENT) continue;  // as intended
-    if (node.membership() == membership) ids.push_back(node.node_id());
+    if (node.membership() == membership && !node.standby()) ids.push_back(node.node_id());
   }
   if (ids.empty()) return;
   v1::HealthProblem& note = problems->emplace_back(OfNodes(kind, v1::HEALTH_LEVEL_NOTE, ids, NodesAre(ids, kind)));
@@ -141,7 +144,9 @@ void AddNonVoters(const ClusterStatus& status, v1::Membership membership, const 
 std::vector<v1::HealthProblem> JudgeNodes(const NodeFacts& facts) {
   const ClusterStatus& status = facts.status;
   ProblemList problems;
-  if (status.leader_id() == 0) problems.push_back(NoLeader(status));
+  if (status.leader_id() == 0) {
+    problems.push_back(OfNodes("no_leader", kCritical, {}, "No node leads", WhatCallsWaitFor(status)));
+  }
   AddDown(facts, &problems);
   for (const auto* nodes : {&status.members(), &status.non_voters()}) {
     for (const v1::Member& node : *nodes) {

@@ -63,8 +63,8 @@ constexpr ChangeAdvice kChangeAdvice[] = {
      "A recovery needs all voters, but {nodes} {are} missing; nothing was done. Start {them} without --restore. If a "
      "disk is lost, use an empty data directory."},
     {storage::v1::CONFIGURATION_STATUS_HISTORIES_DIFFER, "CANNOT_RECOVER",
-     "A recovery could lose what only {nodes} may have; nothing was done. All voters need one history, and version "
-     "0.5.0. See `fila status`."},
+     "A recovery could lose what only {nodes} may have; nothing was done. See `fila status` for what to do, and "
+     "upgrade any node that is older than 0.5.0."},
     {storage::v1::CONFIGURATION_STATUS_NO_LOG, "CANNOT_RECOVER",
      "No voter has a log to go on with; nothing was done. Restore your last backup."},
 };

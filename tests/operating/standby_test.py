@@ -90,6 +90,26 @@ class Guide(unittest.TestCase):
             self.assertEqual(spare.task_ids("mail"), {"copied", "lost"})
 
 
+class LostMajority(unittest.TestCase):
+    def test_the_status_names_a_standby_that_has_more_than_the_survivor(self) -> None:
+        cluster = self.enterContext(Cluster(MAIN, ("--standby", STANDBY)))
+        cluster.join(STANDBY)
+        cluster.kill(1)
+        cluster.fila("enqueue", "--task-id", "late", "x")
+        written = int(cluster.status()["commit_index"])
+        wait_until("the standby has the task", lambda: (cluster.metric(STANDBY, "fila_prepared_index") or 0) >= written)
+        for node in 2, 3:
+            cluster.kill(node)
+        cluster.shell("rm -r 2 3")
+        for node in MAIN:
+            cluster.start(node)
+        voters = ",".join(map(cluster.address, MAIN))
+        save = f"fila cluster snapshot --local --server {cluster.address(STANDBY)} FILE"
+        wait_until("the status says so", lambda: save in cluster.run("--server", voters, "status").stdout)
+        self.assertIn("only node 4 may have", cluster.run("--server", voters, "cluster", "recover").stderr)
+        self.assertIn("saved 1 tasks", cluster.shell(save))
+
+
 class Lag(unittest.TestCase):
     def test_it_is_zero_while_idle_and_grows_on_both_sides_of_a_cut(self) -> None:
         cluster = self.enterContext(Cluster((1,), ("--standby", STANDBY)))
@@ -108,7 +128,7 @@ class Lag(unittest.TestCase):
         for link in links.values():
             link.lead_to(None)
         wait_until("the lag grows", lambda: all(2 < lag(cluster, node) < math.inf for node in cluster.ids))
-        self.assertEqual(findings(cluster, 1), {"absent"})
+        self.assertEqual(findings(cluster, 1), {"standby_down"})
         self.assertNotIn("fila_peer_reachable{", cluster.get(STANDBY, "/metrics"))
         for node, link in links.items():
             link.lead_to(cluster.address(node))

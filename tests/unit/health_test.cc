@@ -338,6 +338,7 @@ TEST(NodeHealth, UnfitVotersAreNotReliedOn) {
   self->set_condition("disk low");
   expect_weak("Node 1: disk low");
   self->set_condition("set aside: save its tasks");
+  self->set_data_verdict(v1::DATA_VERDICT_SET_ASIDE);
   expect_weak("Node 1 is set aside. Save its tasks.");
   nodes.status.set_leader_id(0);
   EXPECT_THAT(Said(nodes), ::testing::StartsWith("No node leads"));

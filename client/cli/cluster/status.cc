@@ -49,7 +49,7 @@ constexpr char kClearBelow[] = "\033[J";
 constexpr char kColourOff[] = "\033[0m";
 
 std::string RoleOf(const v1::Member& member) {
-  if (member.standby() && member.membership() != v1::MEMBERSHIP_ABSENT) return "standby";
+  if (member.standby()) return "standby";
   if (member.membership() == v1::MEMBERSHIP_JOINING) return "joining";
   if (member.membership() == v1::MEMBERSHIP_REMOVED) return "removed";
   if (member.membership() == v1::MEMBERSHIP_ABSENT) return "absent";
@@ -122,7 +122,7 @@ std::string ReachOf(const v1::Member& member) {
 }
 
 Ink InkOf(const v1::Member& member) {
-  if (member.membership() == v1::MEMBERSHIP_ABSENT) return Ink::kPlain;
+  if (member.membership() == v1::MEMBERSHIP_ABSENT && !member.standby()) return Ink::kPlain;
   if (!member.reachable()) return Ink::kRed;
   if (!member.condition().empty() || member.relay_id() != 0) return Ink::kYellow;
   return member.role() == v1::MEMBER_ROLE_LEADER ? Ink::kGreen : Ink::kPlain;
@@ -132,7 +132,7 @@ Ink InkOf(const v1::Member& member) {
 std::string NonVoterAdviceOf(const v1::GetClusterStatusResponse& status) {
   std::map<v1::Membership, std::vector<uint32_t>> groups;
   for (const v1::Member& node : status.non_voters()) {
-    if (node.standby() && node.membership() != v1::MEMBERSHIP_ABSENT) continue;
+    if (node.standby() || (node.membership() == v1::MEMBERSHIP_JOINING && status.leader_id() == 0)) continue;
     // Its condition says what to do first.
     const bool hindered =
         node.membership() == v1::MEMBERSHIP_ABSENT || DataVerdictOf(node) == v1::DATA_VERDICT_SET_ASIDE;
@@ -151,6 +151,14 @@ std::string NonVoterAdviceOf(const v1::GetClusterStatusResponse& status) {
     absl::StrAppend(&advice, NameNodes(ids), ": ", text, "\n");
   }
   return advice;
+}
+
+// For a non-voter, which the given servers usually leave out.
+std::string AdviceToSave(const v1::Member& node) {
+  return absl::StrCat(
+      "There is no majority, and node ", node.node_id(), " has newer data than the voters. Save it with\n",
+      "`fila cluster snapshot --local --server ", Escape(AddressOf(node)), " FILE`,\n",
+      "and restore that file. Or give up those changes: stop node ", node.node_id(), ", and look here again.\n");
 }
 
 std::string MajorityAdviceOf(const v1::GetClusterStatusResponse& status) {
@@ -172,6 +180,9 @@ std::string MajorityAdviceOf(const v1::GetClusterStatusResponse& status) {
       return "There is no majority: start the missing nodes, or mend the links to them.\n"
              "If their disks are lost, start them with empty ones, and look here again.\n";
     }
+    const v1::Member fullest = std::ranges::max(AllNodes(status), {}, &v1::Member::prepared_index);
+    const auto has_less = [&](const v1::Member& voter) { return voter.prepared_index() < fullest.prepared_index(); };
+    if (std::ranges::all_of(status.members(), has_less)) return AdviceToSave(fullest);
     return "There is no majority: start the missing nodes. If their disks are lost, save the tasks\n"
            "with `fila cluster snapshot --local FILE`. Then stop all nodes, move their data\n"
            "directories away, and start them with `--restore FILE`.\n";

@@ -21,7 +21,7 @@ function downSince({down_since: since, down_since_start: orEarlier}) {
 
 function condition(member, leader) {
   if (isSetAside(member)) return ["bad", "set aside"];
-  if (member.standby && isUp(member)) return ["good", "standby"];
+  if (member.standby) return isUp(member) ? ["good", "standby"] : ["warn", "standby, down"];
   if (standingOf(member)) return ["wait", standingOf(member)];
   if (!isUp(member)) return ["bad", ["down", downSince(member)]];
   if (whyUnfit(member)) return ["warn", whyUnfit(member)];
