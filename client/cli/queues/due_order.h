@@ -14,7 +14,7 @@
 
 namespace fila::cli {
 
-// For the tasks of one queue. Not thread-safe.
+// The shifts add up from call to call, without a limit. Not thread-safe.
 class DueOrder {
  public:
   // The deliver_at that puts a task behind all that were added and are due no later.

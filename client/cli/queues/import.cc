@@ -38,9 +38,9 @@ struct ImportSettings {
 
 constexpr size_t kBatchTasksMax = 1000;
 constexpr size_t kBatchBytes = size_t{256} << 10;  // a batch ends with the task that reaches this
-// How far the import reads ahead to find the newer task of a replace key.
-constexpr size_t kAheadTasksMax = 100'000;
-constexpr size_t kAheadBytes = size_t{64} << 20;
+// How far DueOrder may postpone a task outside a FIFO group, where being on time matters more than the order.
+constexpr absl::Duration kShiftMax = absl::Seconds(1);
+constexpr size_t kDueOrdersMax = 100'000;
 
 // A line of the summary.
 struct Count {
@@ -59,48 +59,47 @@ constexpr Count kAlreadyDead{"already_dead", "already dead here", " (fila dlq re
 constexpr Count kDead{"skipped_dead", "skipped, dead", " (--include-dead runs them again)"};
 constexpr Count kExpired{"skipped_expired", "skipped, expired", " (--include-dead runs them anyway)"};
 constexpr Count kEnded{"skipped_ended", "skipped, done or cancelled"};
-constexpr Count kReplaced{"skipped_replaced", "skipped, replaced", " (a newer saved task has their replace key)"};
 constexpr Count kConflicts{"conflicts", "not added, id taken", " (change their task_id in the file to add them)"};
 constexpr std::array kSummary = {&kAdded,        &kWithoutSet,   &kWithoutKey,  &kWithoutWait,
                                  &kAlreadyThere, &kAlreadyEnded, &kAlreadyDead, &kDead,
-                                 &kExpired,      &kEnded,        &kReplaced,    &kConflicts};
+                                 &kExpired,      &kEnded,        &kConflicts};
 
 // A task that was read and is not counted yet.
 struct Pending {
   SavedTask saved;
   uint64_t line = 0;
-  absl::Time due = absl::InfinitePast();  // in its new queue
+  absl::Time due = absl::InfinitePast();        // in its new queue
+  absl::Duration shift = absl::ZeroDuration();  // what DueOrder adds to that
+  std::string fifo_group = {};
   const Count* skipped = nullptr;
-  bool replaced = false;
   bool without_set = false;
   bool without_wait = false;
 };
 
 // A queue that gets tasks.
 struct Target {
-  std::optional<bool> ordered;   // whether its groups are; found out only if that matters
-  bool had_fifo_groups = false;  // where its tasks were saved
-  DueOrder due_order;
+  std::optional<bool> ordered;                 // whether its groups are; asked only if that matters, and is allowed
+  bool had_fifo_groups = false;                // where its tasks were saved
+  std::map<std::string, DueOrder> due_orders;  // by FIFO group; "" has all other tasks
 };
 
-const Count* WhySkipped(const Pending& pending, const ImportSettings& settings) {
-  const SavedTask& saved = pending.saved;
-  if (pending.replaced) return &kReplaced;
+const Count* WhySkipped(const SavedTask& saved, const ImportSettings& settings) {
   if (saved.state == v1::TASK_STATE_ACKED || saved.state == v1::TASK_STATE_CANCELLED) return &kEnded;
   if (settings.include_dead) return nullptr;
   if (saved.state == v1::TASK_STATE_DEAD) return &kDead;
   return saved.expires <= absl::Now() ? &kExpired : nullptr;
 }
 
-v1::NewTask TaskToSend(const Pending& pending, const DueOrder& due_order, const ImportSettings& settings) {
+v1::NewTask TaskToSend(const Pending& pending, const ImportSettings& settings) {
   v1::NewTask task = pending.saved.task;
-  if (pending.due != absl::InfinitePast()) *task.mutable_deliver_at() = ToProto(due_order.TimeFor(pending.due));
+  if (pending.due != absl::InfinitePast()) *task.mutable_deliver_at() = ToProto(pending.due + pending.shift);
   if (pending.without_set) task.clear_set();
   // With its key, a saved task would cancel a newer one.
   if (!settings.keep_replace_keys) task.clear_replace_key();
   const absl::Duration left = pending.saved.expires - absl::Now();
   if (left != absl::InfiniteDuration() && (left > absl::ZeroDuration() || !settings.include_dead)) {
-    *task.mutable_ttl() = ToProto(std::clamp(left, absl::Seconds(1), kScheduleMax));
+    // The expiry moves too, so that the shift takes none of the time in which the task can run.
+    *task.mutable_ttl() = ToProto(std::clamp(left + pending.shift, absl::Seconds(1), kScheduleMax));
   }
   return task;
 }
@@ -159,42 +158,27 @@ class Importer {
       if (stopped_) return absl::CancelledError();
       if (more.ok() && !*more) return Flush();
       absl::StatusOr<SavedTask> saved = more.ok() ? ReadSavedTask(object) : more.status();
-      if (!saved.ok() || saved->queue != saved_queue_) {
+      if (saved.ok() && !settings_.queue.empty()) saved->queue = settings_.queue;
+      if (!saved.ok() || saved->queue != queue_) {
         if (absl::Status sent = Flush(); !sent.ok()) return sent;
         if (!saved.ok()) return saved.status();
-        saved_queue_ = saved->queue;
-        queue_ = settings_.queue.empty() ? saved_queue_ : settings_.queue;
+        queue_ = saved->queue;
         queue_was_full_ = false;
       }
       pending_bytes_ += saved->task.ByteSizeLong();
       if (saved->in_fifo_group) targets_[queue_].had_fifo_groups = true;
       pending_.push_back({.saved = *std::move(saved), .line = input.line()});
-      if (!settings_.keep_replace_keys) FollowKey(pending_.back());
-      const bool reads_on = begun_.empty()
-                                ? pending_.size() < kBatchTasksMax && pending_bytes_ < kBatchBytes && !input.Drained()
-                                : pending_.size() < kAheadTasksMax && pending_bytes_ < kAheadBytes;
-      if (reads_on) continue;
+      if (pending_.size() < kBatchTasksMax && pending_bytes_ < kBatchBytes && !input.Drained()) continue;
       if (absl::Status sent = Flush(); !sent.ok()) return sent;
     }
   }
 
-  // The new queue gets no keys, so it can't keep the retry of an old payload from running after a newer one.
-  void FollowKey(Pending& newest) {
-    const std::string& key = newest.saved.task.replace_key();
-    if (key.empty() || newest.saved.state == v1::TASK_STATE_DEAD || WhySkipped(newest, settings_) != nullptr) return;
-    if (const auto older = begun_.find(key); older != begun_.end()) {
-      older->second->replaced = Outruns(newest.saved, older->second->saved, absl::Now());
-      begun_.erase(older);
-    }
-    if (newest.saved.begun) begun_[key] = &newest;
-  }
-
   // An error is about the first task that is still pending.
   absl::Status Flush() {
-    begun_.clear();
     while (!pending_.empty()) {
       if (stopped_) return absl::CancelledError();
-      const size_t size = NextBatchSize();
+      // A batch may never fit into a small queue.
+      const size_t size = queue_was_full_ ? 1 : std::min(batch_tasks_, pending_.size());
       absl::Status status = Send(size);
       batch_tasks_ = status.ok() ? std::min(2 * batch_tasks_, kBatchTasksMax) : 1;
       if (status.ok()) continue;
@@ -207,25 +191,23 @@ class Importer {
     return absl::OkStatus();
   }
 
-  size_t NextBatchSize() const {
-    if (queue_was_full_) return 1;  // a batch may never fit into a small queue
-    size_t size = 0;
-    for (size_t bytes = 0; size < std::min(batch_tasks_, pending_.size()) && bytes < kBatchBytes; ++size) {
-      bytes += pending_[size].saved.task.ByteSizeLong();
+  // Whether the queue's groups count as FIFO groups. Without the permission to ask, only the input can show that.
+  absl::StatusOr<bool> HasFifoGroups(Target& target) {
+    if (!target.ordered.has_value() && !stats_denied_) {
+      v1::GetQueueStatsRequest request;
+      request.set_queue(queue_);
+      const auto stats = client_.GetQueueStats(std::move(request));
+      stats_denied_ = absl::IsPermissionDenied(stats.status());
+      if (!stats.ok() && !stats_denied_ && !absl::IsNotFound(stats.status())) return stats.status();
+      if (!stats_denied_) target.ordered = stats.ok() && stats->settings().ordered_groups();
     }
-    return size;
-  }
-
-  // Without the permission to ask, we assume FIFO groups: an early retry does less harm than a wrong order.
-  absl::Status FindOrder(Target& target) {
-    if (target.ordered.has_value()) return absl::OkStatus();
-    v1::GetQueueStatsRequest request;
-    request.set_queue(queue_);
-    const auto stats = client_.GetQueueStats(std::move(request));
-    const bool denied = absl::IsPermissionDenied(stats.status());
-    if (!stats.ok() && !denied && !absl::IsNotFound(stats.status())) return stats.status();
-    target.ordered = denied || (stats.ok() && stats->settings().ordered_groups());
-    return absl::OkStatus();
+    if (target.had_fifo_groups && !target.ordered.value_or(true)) {
+      progress_.Say(absl::StrCat("the saved tasks were in FIFO groups, but queue ", queue_,
+                                 " has none; before its workers start, run: fila queue update ", queue_,
+                                 " --ordered-groups yes"));
+      target.ordered = true;
+    }
+    return target.ordered.value_or(target.had_fifo_groups);
   }
 
   // A retry or a snooze blocks a FIFO group, but a delay does not: the group's other tasks would go first. Delaying
@@ -233,18 +215,19 @@ class Importer {
   absl::Status ChooseDue(Pending& pending, Target& target) {
     const SavedTask& saved = pending.saved;
     pending.due = std::max(saved.due, saved.group_due);
-    const absl::Time due_in_fifo = saved.begun ? absl::InfinitePast() : saved.due;
-    if (saved.task.group().empty() || (pending.due == due_in_fifo && !saved.in_fifo_group)) return absl::OkStatus();
-    if (absl::Status found = FindOrder(target); !found.ok()) return found;
-    if (target.had_fifo_groups && !*target.ordered) {
-      progress_.Say(absl::StrCat("the saved tasks were in FIFO groups, but queue ", queue_,
-                                 " has none; before its workers start, run: fila queue update ", queue_,
-                                 " --ordered-groups yes"));
-      target.ordered = true;
+    if (!saved.task.group().empty() && (pending.due != absl::InfinitePast() || saved.in_fifo_group)) {
+      const absl::StatusOr<bool> fifo = HasFifoGroups(target);
+      if (!fifo.ok()) return fifo.status();
+      if (*fifo) {
+        const absl::Time due_in_fifo = saved.begun ? absl::InfinitePast() : saved.due;
+        pending.without_wait = pending.due > std::max(due_in_fifo, absl::Now());
+        pending.due = due_in_fifo;
+        pending.fifo_group = saved.task.group();
+      }
     }
-    if (!*target.ordered) return absl::OkStatus();
-    pending.without_wait = pending.due > std::max(due_in_fifo, absl::Now());
-    pending.due = due_in_fifo;
+    if (pending.due == absl::InfinitePast()) return absl::OkStatus();
+    pending.shift = target.due_orders[pending.fifo_group].TimeFor(pending.due) - pending.due;
+    if (pending.fifo_group.empty()) pending.shift = std::min(pending.shift, kShiftMax);
     return absl::OkStatus();
   }
 
@@ -254,14 +237,15 @@ class Importer {
     request.set_queue(queue_);
     request.set_atomic(true);
     Target& target = targets_[queue_];
-    std::vector<std::pair<absl::Time, absl::Time>> delays;  // as saved, and as sent
+    if (target.due_orders.size() > kDueOrdersMax) target.due_orders.clear();
+    std::vector<const Pending*> sent;
     for (size_t i = 0; i < size; ++i) {
       Pending& pending = pending_[i];
-      pending.skipped = WhySkipped(pending, settings_);
+      pending.skipped = WhySkipped(pending.saved, settings_);
       if (pending.skipped != nullptr) continue;
       if (absl::Status chosen = ChooseDue(pending, target); !chosen.ok()) return chosen;
-      const v1::NewTask& task = *request.add_tasks() = TaskToSend(pending, target.due_order, settings_);
-      if (task.has_deliver_at()) delays.emplace_back(pending.due, FromProto(task.deliver_at()));
+      *request.add_tasks() = TaskToSend(pending, settings_);
+      sent.push_back(&pending);
     }
     std::vector<const Count*> answers;
     if (!request.tasks().empty()) {
@@ -271,10 +255,14 @@ class Importer {
       if (!results.ok()) return results.status();
       for (const absl::StatusOr<client::Enqueued>& result : *results) {
         if (!result.ok()) return result.status();
-        if (!result->receipt.duplicate()) warnings_.Read(result->receipt);
+        const Pending& pending = *sent.at(answers.size());
+        // The node would warn about a delay that nobody has asked for.
+        const bool expires_in_snooze = pending.saved.expires <= pending.saved.group_due;
+        if (!result->receipt.duplicate() && !expires_in_snooze) warnings_.Read(result->receipt);
         answers.push_back(CountOf(result->receipt));
+        if (pending.due == absl::InfinitePast()) continue;
+        target.due_orders[pending.fifo_group].Add(pending.due, pending.due + pending.shift + took);
       }
-      for (const auto& [due, sent] : delays) target.due_order.Add(due, sent + took);
     }
     for (size_t i = 0, answer = 0; i < size; ++i) {
       CountFirst(pending_.front().skipped != nullptr ? pending_.front().skipped : answers.at(answer++));
@@ -294,13 +282,20 @@ class Importer {
     v1::GetTaskRequest request;
     request.set_queue(queue_);
     request.set_task_id(first.saved.task.task_id());
-    const auto found = client_.GetTask(std::move(request));
+    const auto found = get_denied_ ? absl::PermissionDeniedError("") : client_.GetTask(std::move(request));
+    get_denied_ = absl::IsPermissionDenied(found.status());
     if (client::OutcomeUnknown(found.status()) || absl::IsUnavailable(found.status())) return found.status();
     if (found.ok() && IsSameTask(first.saved, *found)) {
       CountFirst(CountOf(found->task().state()));
       return absl::OkStatus();
     }
     if (!absl::IsAlreadyExists(refusal)) return refusal;
+    if (!found.ok() && IsFollowUp(first.saved)) {
+      progress_.Say(absl::StrCat(Place(first.line), ": queue ", queue_, " already has the follow-up ",
+                                 first.saved.task.task_id(), "; could not read it to compare the payloads"));
+      CountFirst(&kAlreadyThere);
+      return absl::OkStatus();
+    }
     progress_.Say(absl::StrCat(Place(first.line), ": not added: queue ", queue_, " has a task ",
                                first.saved.task.task_id(), " with another payload or other headers"));
     CountFirst(&kConflicts);
@@ -354,11 +349,12 @@ class Importer {
   client::Client client_;
   std::deque<Pending> pending_;
   size_t pending_bytes_ = 0;
-  std::map<std::string, Pending*> begun_;  // by replace key: pending tasks that a newer one may still outrun
-  std::string saved_queue_;                // of all pending tasks
-  std::string queue_;                      // which gets them
+  std::string queue_;  // of all pending tasks
   std::map<std::string, Target> targets_;
   bool queue_was_full_ = false;
+  // The node logs each denied call, so the import doesn't try again, even for another queue.
+  bool stats_denied_ = false;
+  bool get_denied_ = false;
   size_t batch_tasks_ = 1;
   std::map<const Count*, uint64_t> counts_;
   uint64_t counted_ = 0;

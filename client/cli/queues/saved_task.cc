@@ -151,20 +151,16 @@ absl::StatusOr<SavedTask> ReadSavedTask(const nlohmann::json& object) {
   return saved;
 }
 
-bool Outruns(const SavedTask& newer, const SavedTask& older, absl::Time now) {
-  if (newer.begun) return true;
-  const absl::Time newer_due = std::max({now, newer.due, newer.group_due});
-  const absl::Time older_due = std::max({now, older.due, older.group_due});
-  if (newer_due != older_due) return newer_due < older_due;
-  if (newer.task.priority() != older.task.priority()) return newer.task.priority() > older.task.priority();
-  return newer.task.group() != older.task.group();
+bool IsFollowUp(const SavedTask& saved) {
+  const auto set = saved.task.headers().find("fila-set");
+  return set != saved.task.headers().end() && saved.task.task_id().starts_with(absl::StrCat("set:", set->second, ":"));
 }
 
 bool IsSameTask(const SavedTask& saved, const v1::GetTaskResponse& found) {
   const auto& headers = saved.task.headers();
   // A task that has ended has lost its content. For a set's follow-up, the queue can't compare it either.
   if (found.task().state() == v1::TASK_STATE_ACKED || found.task().state() == v1::TASK_STATE_CANCELLED) {
-    return headers.contains("fila-set") && saved.enqueued == FromProto(found.task().enqueue_time());
+    return IsFollowUp(saved) && saved.enqueued == FromProto(found.task().enqueue_time());
   }
   const auto is_saved = [&headers](const auto& header) {
     return headers.contains(header.first) && headers.at(header.first) == header.second;

@@ -27,9 +27,8 @@ struct SavedTask {
 // INVALID_ARGUMENT names the first field that is wrong. Ignores unknown fields, because later releases add some.
 absl::StatusOr<SavedTask> ReadSavedTask(const nlohmann::json& object);
 
-// For two tasks with the same replace key: whether `newer` could start before `older` does. Their queue would then have
-// cancelled `older`, so that the newest payload runs last.
-bool Outruns(const SavedTask& newer, const SavedTask& older, absl::Time now);
+// Whether its id and headers are those that a set gives to its follow-up.
+bool IsFollowUp(const SavedTask& saved);
 
 // Whether `found`, which has the id of the saved task, is that task.
 bool IsSameTask(const SavedTask& saved, const v1::GetTaskResponse& found);

@@ -6,6 +6,7 @@ import json
 import signal
 import subprocess
 import sys
+import time
 import unittest
 from datetime import datetime, timedelta, timezone
 
@@ -41,6 +42,20 @@ class Import(unittest.TestCase):
     def tasks(self, queue="mail", cluster=None):
         listed = (cluster or self.cluster).json("task", "list", "--queue", queue, "--payload", "--limit", "0")
         return {one["task"]["task_id"]: one | one["task"] for one in listed}
+
+    def import_from_pipe(self):
+        return subprocess.Popen([FILA, "task", "import", "-"], env=self.cluster.environment, text=True,
+                                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+    def guarded_cluster(self):
+        """`fila` gets a token that can only enqueue, while call() stays an admin."""
+        self.cluster = self.enterContext(Cluster((1,)).guard(
+            "of-admin", caller("admin", "of-admin", admin=["*"], enqueue=["*"], dequeue=["*"]),
+            caller("shop", "of-shop", enqueue=["*"])))
+        self.act_as("shop")
+
+    def act_as(self, name):
+        (self.cluster.folder / "token").write_text(f"of-{name}")
 
     def follow_the_manual(self):
         """Returns what the import prints."""
@@ -114,18 +129,75 @@ class Import(unittest.TestCase):
         said = self.check(lines(retry, behind), "--queue", "bare", added=2, added_without_wait=1)
         self.assertRegex(said, r"\A.*fila queue update bare --ordered-groups yes\n\Z")
 
-    def test_tasks_that_are_due_together_become_ready_in_their_order(self):
-        self.check(lines(*(saved(str(number), state="DELAYED", due_time=SOON) for number in range(3000))), added=3000)
+    def test_tasks_of_a_fifo_group_that_are_due_together_become_ready_in_their_order(self):
+        self.cluster.fila("queue", "create", "mail", "--ordered-groups", "yes")
+        self.check(lines(*(saved(str(number), state="DELAYED", group="ana", due_time=SOON) for number in range(3000))),
+                   added=3000)
         times = [datetime.fromisoformat(task["due_time"]) for task in self.tasks().values()]
         self.assertTrue(times == sorted(times))
         self.assertAlmostEqual(times[-1], datetime.fromisoformat(SOON), delta=timedelta(seconds=PATIENCE_SECONDS))
 
-    def test_a_producer_can_import_and_keeps_the_order(self):
-        self.cluster = self.enterContext(Cluster((1,)).guard(
-            "of-admin", caller("admin", "of-admin", admin=["*"]), caller("shop", "of-shop", enqueue=["*"])))
-        (self.cluster.folder / "token").write_text("of-shop")
-        self.check(lines(saved("a", state="DELAYED", group="ana", snoozes=1, due_time=SOON), saved("a", "other")),
-                   code=1, added=1, added_without_wait=1, conflicts=1)
+    def test_a_slow_call_postpones_only_its_fifo_groups_by_more_than_a_second(self):
+        due, second = datetime.fromisoformat(SOON), timedelta(seconds=1)
+
+        def task(name, group="", due=due):
+            return saved(name, state="DELAYED", group=group, due_time=str(due), expire_time=str(due + second / 2))
+
+        self.cluster.fila("queue", "create", "mail", "--ordered-groups", "yes")
+        with self.import_from_pipe() as process:  # its calls have 1, 2 and 4 tasks
+            print(lines(task("first", "ana")), end="", file=process.stdin, flush=True)
+            wait_until("the task is added", self.tasks)
+            self.cluster.kill(1, signal.SIGSTOP)
+            print(lines(task("slow"), task("slow-ana", "ana")), end="", file=process.stdin, flush=True)
+            time.sleep(2)  # this is what makes the call slow
+            self.cluster.kill(1, signal.SIGCONT)
+            last = task("earlier", due=due - 60 * second), task("plain"), task("ana", "ana"), task("bob", "bob")
+            said, _ = process.communicate(lines(*last), PATIENCE_SECONDS)
+        dues, expiries = ({name: datetime.fromisoformat(task[field]) for name, task in self.tasks().items()}
+                          for field in ("due_time", "expire_time"))
+        on_time = dues["earlier"] + 60 * second  # for the tasks of the last call, however long that took
+        self.assertLess(dues["plain"] - on_time, 1.01 * second)
+        self.assertLess(dues["bob"] - on_time, 0.01 * second)
+        self.assertGreaterEqual(dues["ana"], dues["slow-ana"])
+        for name in dues:
+            self.assertGreater(expiries[name] - dues[name], 0.49 * second, name)
+        self.assertNotIn("ttl", said)
+
+    def test_a_snoozed_group_causes_no_warning_about_a_ttl(self):
+        later = str(datetime.fromisoformat(SOON) + timedelta(hours=1))
+        snooze = {"kind": "WAIT_KIND_GROUP_SNOOZE", "until": later}
+        self.assertEqual(self.check(lines(saved("a", group="ana", expire_time=SOON, waits_for=[snooze])), added=1), "")
+        self.assertIn("ttl", self.check(lines(saved("b", state="DELAYED", due_time=later, expire_time=SOON)), added=1))
+
+    def test_a_producer_ends_a_wait_only_if_the_input_shows_fifo_groups(self):
+        self.guarded_cluster()
+        retries = [saved("open", state="DELAYED", group="ana", attempt=1, due_time=SOON, queue=queue)
+                   for queue in ("one", "two", "three", "mail")]
+        behind = saved("close", group="ana", waits_for=[{"kind": "WAIT_KIND_GROUP_ORDER"}])
+        self.assertEqual(self.check(lines(*retries, behind), added=5, added_without_wait=1), "")
+        self.check(lines(*(retry | {"payload": "other"} for retry in retries)), code=1, conflicts=4)
+        self.act_as("admin")
+        self.assertEqual([self.tasks(queue)["open"]["state"] for queue in ("one", "mail")],
+                         ["TASK_STATE_DELAYED", "TASK_STATE_READY"])
+        self.cluster.stop(1)
+        self.assertLessEqual(self.cluster.log(1).count("call_denied"), 3)  # twice for settings, once for a task
+
+    def test_a_follow_up_that_cannot_be_read_is_no_conflict(self):
+        self.guarded_cluster()
+        self.cluster.call("sets", {"name": "album", "queue": "mail", "task": {}})
+        self.cluster.call("sets/album:close", {})
+        self.act_as("admin")
+        text = self.cluster.fila("task", "list", "mail", "--json", "--payload")
+        self.act_as("shop")
+        self.assertIn("could not read it", self.check(text, already_there=1))
+        self.act_as("admin")
+        self.cluster.fila("work", "--queue", "mail")
+        self.check(text, already_ended=1)
+
+    def test_a_retry_is_added_although_a_later_task_has_its_key(self):
+        # A redrive ignores keys, so their queue may well have run both.
+        retries = (saved(name, state="DELAYED", attempt=1, due_time=SOON, replace_key="page") for name in "ab")
+        self.check(lines(*retries), added=2, added_without_replace_key=2)
 
     def test_a_follow_up_is_a_conflict_only_if_it_differs(self):
         self.cluster.call("sets", {"name": "album", "queue": "mail", "task": {
@@ -173,13 +245,12 @@ class Import(unittest.TestCase):
 
     def test_a_pipe_is_imported_as_it_arrives_until_a_signal(self):
         self.cluster.fila("queue", "create", "mail")
-        with subprocess.Popen([FILA, "task", "import", "-"], env=self.cluster.environment, text=True,
-                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
-            print(lines(saved("a")), end="", file=process.stdin, flush=True)
+        with self.import_from_pipe() as process:
+            print(lines(saved("a", state="LEASED", replace_key="page")), end="", file=process.stdin, flush=True)
             wait_until("the task is added", self.tasks)
             process.send_signal(signal.SIGINT)
             self.assertEqual(process.wait(PATIENCE_SECONDS), 130)
-            self.assertIn("added: 1\nfila: stopped by a signal at line 2", process.stdout.read())
+            self.assertRegex(process.stdout.read(), "added: 1\n.*\nfila: stopped by a signal at line 2")
 
 
 if __name__ == "__main__":
