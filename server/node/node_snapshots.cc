@@ -89,7 +89,7 @@ bool Node::HasQueues() const {
   return page.ok() && !page->queues.empty();
 }
 
-// A node that was told to restore, but has other data, shows that data: its operator must decide what becomes of it.
+// If a node has a backup to restore, but other data too, that data stays readable. Its operator may need it.
 std::optional<NoData> Node::WhyNoData() const {
   const bool awaited = restoring_ && store_->restore_state() == queue::RestoreState::kNone && !HasQueues();
   if (awaited || store_->restore_state() == queue::RestoreState::kIncomplete) return NoData::kRestoring;

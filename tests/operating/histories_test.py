@@ -144,8 +144,9 @@ class TwoHistories(Mistakes):
         for node in ALL:
             cluster.kill(node)
         cluster.shell(f"rm -r 1 && mv {staging.folder}/1 1")
-        cluster.start_all()
-        wait_until("the status shows the sides", lambda: cluster.status()["sides"])
+        for node in ALL:
+            cluster.start(node)  # they may or may not find a leader
+        wait_for_status(cluster, "sides, and each may have tasks")
         self.assertEqual(cluster.run("cluster", "recover").returncode, 1)
         with self.assertRaisesRegex(Refused, "CANNOT_RECOVER"):
             cluster.call("cluster:replace", {"node_id": 1, "recover": True}, node=1)
