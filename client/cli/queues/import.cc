@@ -81,6 +81,9 @@ struct Target {
   std::optional<bool> ordered;                 // whether its groups are; asked only if that matters, and is allowed
   bool had_fifo_groups = false;                // where its tasks were saved
   std::map<std::string, DueOrder> due_orders;  // by FIFO group; "" has all other tasks
+  // The node logs each denied call, so the import asks only once.
+  bool stats_denied = false;
+  bool get_denied = false;
 };
 
 const Count* WhySkipped(const SavedTask& saved, const ImportSettings& settings) {
@@ -193,13 +196,13 @@ class Importer {
 
   // Whether the queue's groups count as FIFO groups. Without the permission to ask, only the input can show that.
   absl::StatusOr<bool> HasFifoGroups(Target& target) {
-    if (!target.ordered.has_value() && !stats_denied_) {
+    if (!target.ordered.has_value() && !target.stats_denied) {
       v1::GetQueueStatsRequest request;
       request.set_queue(queue_);
       const auto stats = client_.GetQueueStats(std::move(request));
-      stats_denied_ = absl::IsPermissionDenied(stats.status());
-      if (!stats.ok() && !stats_denied_ && !absl::IsNotFound(stats.status())) return stats.status();
-      if (!stats_denied_) target.ordered = stats.ok() && stats->settings().ordered_groups();
+      target.stats_denied = absl::IsPermissionDenied(stats.status());
+      if (!stats.ok() && !target.stats_denied && !absl::IsNotFound(stats.status())) return stats.status();
+      if (!target.stats_denied) target.ordered = stats.ok() && stats->settings().ordered_groups();
     }
     if (target.had_fifo_groups && !target.ordered.value_or(true)) {
       progress_.Say(absl::StrCat("the saved tasks were in FIFO groups, but queue ", queue_,
@@ -282,8 +285,9 @@ class Importer {
     v1::GetTaskRequest request;
     request.set_queue(queue_);
     request.set_task_id(first.saved.task.task_id());
-    const auto found = get_denied_ ? absl::PermissionDeniedError("") : client_.GetTask(std::move(request));
-    get_denied_ = absl::IsPermissionDenied(found.status());
+    bool& denied = targets_[queue_].get_denied;
+    const auto found = denied ? absl::PermissionDeniedError("") : client_.GetTask(std::move(request));
+    denied = absl::IsPermissionDenied(found.status());
     if (client::OutcomeUnknown(found.status()) || absl::IsUnavailable(found.status())) return found.status();
     if (found.ok() && IsSameTask(first.saved, *found)) {
       CountFirst(CountOf(found->task().state()));
@@ -352,9 +356,6 @@ class Importer {
   std::string queue_;  // of all pending tasks
   std::map<std::string, Target> targets_;
   bool queue_was_full_ = false;
-  // The node logs each denied call, so the import doesn't try again, even for another queue.
-  bool stats_denied_ = false;
-  bool get_denied_ = false;
   size_t batch_tasks_ = 1;
   std::map<const Count*, uint64_t> counts_;
   uint64_t counted_ = 0;

@@ -171,16 +171,16 @@ class Import(unittest.TestCase):
 
     def test_a_producer_ends_a_wait_only_if_the_input_shows_fifo_groups(self):
         self.guarded_cluster()
-        retries = [saved("open", state="DELAYED", group="ana", attempt=1, due_time=SOON, queue=queue)
-                   for queue in ("one", "two", "three", "mail")]
+        retries = [saved(task, state="DELAYED", group="ana", attempt=1, due_time=SOON, queue=queue)
+                   for queue in ("one", "mail") for task in ("open", "pay", "ship")]
         behind = saved("close", group="ana", waits_for=[{"kind": "WAIT_KIND_GROUP_ORDER"}])
-        self.assertEqual(self.check(lines(*retries, behind), added=5, added_without_wait=1), "")
-        self.check(lines(*(retry | {"payload": "other"} for retry in retries)), code=1, conflicts=4)
+        self.assertEqual(self.check(lines(*retries, behind), added=7, added_without_wait=3), "")
+        self.check(lines(*(retry | {"payload": "other"} for retry in retries)), code=1, conflicts=6)
         self.act_as("admin")
         self.assertEqual([self.tasks(queue)["open"]["state"] for queue in ("one", "mail")],
                          ["TASK_STATE_DELAYED", "TASK_STATE_READY"])
         self.cluster.stop(1)
-        self.assertLessEqual(self.cluster.log(1).count("call_denied"), 3)  # twice for settings, once for a task
+        self.assertLessEqual(self.cluster.log(1).count("call_denied"), 6)  # per queue: twice for settings, once for a task
 
     def test_a_follow_up_that_cannot_be_read_is_no_conflict(self):
         self.guarded_cluster()
