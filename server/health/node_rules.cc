@@ -111,7 +111,7 @@ void AddCondition(const NodeFacts& facts, const v1::Member& node, ProblemList* p
     problems->push_back(OfNodes("node_unfit", kWarning, {id}, absl::StrCat("Node ", id, " ", node.unfit())));
   } else if (node.standby() && !node.reachable()) {
     problems->push_back(OfNodes("standby_down", kWarning, {id}, absl::StrCat("Node ", id, ", the standby, is down"),
-                                "The cluster works, but a failover would lose what has changed since."));
+                                "A failover would lose what has changed since."));
   } else if (id == facts.status.node_id() && facts.disk_free_share < kDiskShareMin) {
     problems->push_back(OfNodes("disk_low", kWarning, {id}, absl::StrCat("The disk of node ", id, " is almost full")));
   }

@@ -155,10 +155,10 @@ std::string NonVoterAdviceOf(const v1::GetClusterStatusResponse& status) {
 
 // For a non-voter, which the given servers usually leave out.
 std::string AdviceToSave(const v1::Member& node) {
-  return absl::StrCat(
-      "There is no majority, and node ", node.node_id(), " has newer data than the voters. Save it with\n",
-      "`fila cluster snapshot --local --server ", Escape(AddressOf(node)), " FILE`,\n",
-      "and restore that file. Or give up those changes: stop node ", node.node_id(), ", and look here again.\n");
+  return absl::StrCat("There is no majority, and node ", node.node_id(),
+                      " has newer data than the voters. Save it with\n`fila cluster snapshot --local --server ",
+                      Escape(AddressOf(node)),
+                      " FILE`.\nThen restore that file on nodes whose `peers` list only voters.\n");
 }
 
 std::string MajorityAdviceOf(const v1::GetClusterStatusResponse& status) {
@@ -177,8 +177,10 @@ std::string MajorityAdviceOf(const v1::GetClusterStatusResponse& status) {
   if (std::ranges::any_of(AllNodes(status), has_log)) {
     if (status.recovery_source_id() != 0) return "";  // the node's warning says what to do
     if (!status.lineage().empty() && !std::ranges::all_of(status.members(), &v1::Member::reachable)) {
-      return "There is no majority: start the missing nodes, or mend the links to them.\n"
-             "If their disks are lost, start them with empty ones, and look here again.\n";
+      const char* if_lost = NodeIn(status, status.node_id()).standby()
+                                ? "If their region is lost, see \"Fail over\" in the manual's page on standbys.\n"
+                                : "If their disks are lost, start them with empty ones, and look here again.\n";
+      return absl::StrCat("There is no majority: start the missing nodes, or mend the links to them.\n", if_lost);
     }
     const v1::Member fullest = std::ranges::max(AllNodes(status), {}, &v1::Member::prepared_index);
     const auto has_less = [&](const v1::Member& voter) { return voter.prepared_index() < fullest.prepared_index(); };
