@@ -180,7 +180,7 @@ class Import(unittest.TestCase):
         self.assertEqual([self.tasks(queue)["open"]["state"] for queue in ("one", "mail")],
                          ["TASK_STATE_DELAYED", "TASK_STATE_READY"])
         self.cluster.stop(1)
-        self.assertLessEqual(self.cluster.log(1).count("call_denied"), 6)  # per queue: twice for settings, once for a task
+        self.assertLessEqual(self.cluster.log(1).count("call_denied"), 6)  # per queue: the settings twice, and one task
 
     def test_a_follow_up_that_cannot_be_read_is_no_conflict(self):
         self.guarded_cluster()
