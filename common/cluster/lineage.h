@@ -57,6 +57,10 @@ Kinship Compare(const Lineage& one, const Lineage& other);
 LogIndex LastMaybeConfirmed(const Lineage& log);
 // Whether `log` is known to have all entries of `other` up to that one.
 bool Covers(const Lineage& log, const Lineage& other);
+// Whether each may have confirmed entries that the other lacks.
+inline bool NeitherCovers(const Lineage& one, const Lineage& other) {
+  return !Covers(one, other) && !Covers(other, one);
+}
 
 // Varints: accepted (round, node), commit, last index, last write, and the number of reigns. Then for each reign: its
 // epoch, the distance from the reign before, last - first, and its mark. Later versions can append to that.

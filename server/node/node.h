@@ -55,7 +55,7 @@ inline constexpr absl::Duration kStallLimit = absl::Seconds(10);
 class Node final : public api::Backend, public transport::PeerEvents {
  public:
   // `journal`, `store` and `states` outlive the node; `journal` isn't started yet. Without `states`, the node can't
-  // copy another node's task state. `standby` changes only metrics and health.
+  // copy another node's task state. `standby` changes only what the node reports.
   Node(HousekeeperOptions housekeeping, replica::Options options, replica::Recovered recovered,
        journal::Journal* journal, store::Store* store, StateTransfer* states = nullptr, NodeId standby = kNoNode);
   // Calls Stop.

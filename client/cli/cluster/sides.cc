@@ -69,7 +69,7 @@ bool NeedSavingApart(const NodeStatus& one, const NodeStatus& other) {
   const std::optional<Lineage> ours = DecodeLineage(one.lineage());
   const std::optional<Lineage> theirs = DecodeLineage(other.lineage());
   if (!ours || !theirs || (one.leader_id() != 0 && other.leader_id() != 0)) return false;
-  return Compare(*ours, *theirs) == Kinship::kOneHistory && !Covers(*ours, *theirs) && !Covers(*theirs, *ours);
+  return Compare(*ours, *theirs) == Kinship::kOneHistory && NeitherCovers(*ours, *theirs);
 }
 
 std::vector<Side> Partition(const std::vector<ServerStatus>& nodes,

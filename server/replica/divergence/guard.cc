@@ -183,8 +183,8 @@ PeerHistory DivergenceGuard::HistoryOf(NodeId peer) const {
   const PeerFile& file = FileOf(peer);
   const bool rival = IsRival(peer);
   // While a leader can be elected, it decides about entries in doubt. Otherwise either log may have confirmed ones.
-  const bool forked = file.lineage && node_.links.Reachable(peer) && TooFewVotersLeft() &&
-                      !Covers(OwnLineage(), *file.lineage) && !Covers(*file.lineage, OwnLineage());
+  const bool forked =
+      file.lineage && node_.links.Reachable(peer) && TooFewVotersLeft() && NeitherCovers(OwnLineage(), *file.lineage);
   return {.rival = rival,
           .rival_set_aside = rival && file.rival_heartbeat.value().set_aside(),
           .other_cluster = IsOfOtherCluster(peer),
