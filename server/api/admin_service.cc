@@ -102,6 +102,7 @@ grpc::Status ReadTask(const ApiEnv& env, const std::string& queue, const v1::Get
   response->set_result_problem(details.result_problem());
   response->set_traceparent(details.traceparent());
   response->set_tracestate(details.tracestate());
+  if (!details.checkpoint().empty()) response->set_checkpoint(details.checkpoint());
   response->set_index(page->index());
   return grpc::Status::OK;
 }

@@ -69,6 +69,8 @@ inline constexpr Feature kRevocations = {4, "Revokes by key", "0.4.0", 7, Unhear
 
 // Version 0.5.0 can't read the command.
 inline constexpr Feature kClockChanges = {5, "Catch-ups of cluster time", "0.6.0", 9, Unheard::kBlocks};
+// Version 0.5.0 would drop them.
+inline constexpr Feature kCheckpoints = {5, "Checkpoints", "0.6.0", 9, Unheard::kBlocks};
 
 // Every feature above.
 inline constexpr std::array kFeatures = {kPrioritiesAndGroups, kCronLetters,   kTimeLimits,  kSets,
@@ -76,7 +78,8 @@ inline constexpr std::array kFeatures = {kPrioritiesAndGroups, kCronLetters,   k
                                          kTemporaryQueues,     kTraces,        kSnoozes,     kGroupRates,
                                          kGroupSettings,       kReplaceKeys,   kNestedSets,  kRedrivenMembers,
                                          kMemberChanges,       kIntroductions, kExactRates,  kExistingTasks,
-                                         kSeveralQueues,       kHistory,       kRevocations, kClockChanges};
+                                         kSeveralQueues,       kHistory,       kRevocations, kClockChanges,
+                                         kCheckpoints};
 
 // The level of this build: that of the newest feature above.
 inline constexpr uint32_t kFeatureLevel = 5;

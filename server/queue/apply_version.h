@@ -40,7 +40,8 @@ namespace fila::queue {
 //    forgets how often a task came back; a task knows that it was purged, or dropped as a dead letter.
 // 9: a retry delay without a maximum does not stop the backoff from growing; a set takes any duplicate; the distance
 //    to the wall clock is recorded, and cluster time can catch up;
-//    a low disk limits what workers, schedules and purges add; retries are counted and have an index.
+//    a low disk limits what workers, schedules and purges add; retries are counted and have an index; tasks have
+//    checkpoints.
 inline constexpr uint32_t kApplyVersion = 9;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
@@ -104,6 +105,7 @@ inline constexpr uint32_t kApplyVersionOfLeastDelays = 9;
 inline constexpr uint32_t kApplyVersionOfRetryIndex = 9;
 inline constexpr uint32_t kApplyVersionOfAcceptedOutsiders = 9;
 inline constexpr uint32_t kApplyVersionOfClockChanges = kClockChanges.apply_version;
+inline constexpr uint32_t kApplyVersionOfCheckpoints = kCheckpoints.apply_version;
 static_assert(kGroupSettings.apply_version == kApplyVersionOfGroupGates);
 static_assert(kRedrivenMembers.apply_version == kApplyVersionOfComposedSets);
 // No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.

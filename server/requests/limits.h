@@ -19,6 +19,7 @@ inline constexpr uint32_t kDequeueTasksMax = 1000;
 inline constexpr int kFollowUpsMax = 1000;
 inline constexpr size_t kReasonBytesMax = 256;  // of a reason, a problem with a result, or a note; the rest is cut
 inline constexpr size_t kResultBytesMax = 64 << 10;
+inline constexpr size_t kCheckpointBytesMax = 4 << 10;
 inline constexpr size_t kRequestIdBytesMax = 128;
 inline constexpr uint32_t kRedriveTasksMax = 1000;
 inline constexpr uint32_t kPageSizeMax = 1000;
@@ -38,9 +39,9 @@ inline constexpr uint64_t kLamportLeadMax = uint64_t{1} << 40;
 
 // What a gRPC client receives by default. Only an answer with a single task can be larger.
 inline constexpr size_t kAnswerBytesMax = size_t{4} << 20;
-// The most that a leased task adds to an answer besides its payload and headers: names, times, and the frames of 64
-// headers and of the three that a set adds.
-inline constexpr size_t kLeasedTaskFrameBytes = 1160;
+// The most that a leased task adds to an answer besides its payload, checkpoint and headers: names, times, and the
+// frames of 64 headers and of the three that a set adds.
+inline constexpr size_t kLeasedTaskFrameBytes = 1164;
 
 // The node answers this long before the caller's deadline...
 inline constexpr absl::Duration kReplyMargin = absl::Milliseconds(20);

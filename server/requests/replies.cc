@@ -137,6 +137,7 @@ void FillDequeue(const std::string& queue, storage::v1::LeaseOutcome&& outcome, 
     }
     to->set_attempt(from.attempt());
     to->set_snoozes(from.snoozes());
+    if (!from.checkpoint().empty()) to->set_checkpoint(std::move(*from.mutable_checkpoint()));
     if (!from.group().empty()) to->set_group(std::move(*from.mutable_group()));
     if (from.has_priority()) to->set_priority(from.priority());
     to->set_no_reserve(from.no_reserve());
@@ -268,6 +269,7 @@ bool FillResults(const Request& request, const storage::v1::LeaseUpdateOutcome& 
     if constexpr (std::is_same_v<Response, v1::ExtendLeaseResponse>) {
       if (updates[i].status() == storage::v1::LEASE_STATUS_OK) {
         *one->mutable_lease_deadline() = ToProto(absl::FromUnixMicros(updates[i].deadline_us()));
+        if (request.leases(i).has_checkpoint()) one->set_checkpoint_saved(true);
       }
     }
   }

@@ -46,6 +46,17 @@ void CopyProgress(const v1::Progress& from, storage::v1::Progress* to) {
   to->set_note(std::string(CutText(from.note(), kReasonBytesMax)));
 }
 
+// A cut checkpoint would make the next delivery go on in the wrong place.
+Refusal CopyCheckpoint(const std::string& checkpoint, int position, const ApiSettings& settings,
+                       storage::v1::Lease* to) {
+  if (checkpoint.size() > kCheckpointBytesMax) {
+    return BadField(absl::StrCat("leases[", position, "].checkpoint"), "CHECKPOINT_TOO_LARGE",
+                    absl::StrCat("has ", checkpoint.size(), " bytes; the limit is ", kCheckpointBytesMax));
+  }
+  to->set_checkpoint(checkpoint);
+  return Require(kCheckpoints, settings);
+}
+
 Refusal CheckLeaseCount(int count) {
   if (count == 0) return BadField("leases", "LEASES_EMPTY", "must be 1-1,000 leases; there are none");
   if (count <= kLeasesPerRequestMax) return std::nullopt;
@@ -74,6 +85,9 @@ Refusal CopyLeaseUpdate(const Request& request, const ApiSettings& settings, Bad
     to->set_token(from.lease_token());
     if (!std::is_same_v<Request, v1::AckRequest> && from.has_progress()) {
       CopyProgress(from.progress(), to->mutable_progress());
+    }
+    if (!std::is_same_v<Request, v1::AckRequest> && from.has_checkpoint()) {
+      if (Refusal refusal = CopyCheckpoint(from.checkpoint(), i, settings, to)) return refusal;
     }
     if (std::is_same_v<Request, v1::AckRequest>) {
       CopyResult(from, to);

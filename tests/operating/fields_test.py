@@ -25,6 +25,8 @@ TASKS = [COMMON | {"task_id": "member", "set": "album", "delay": "3600s"},
          COMMON | {"task_id": "debounced", "replace_key": "cart/ü", "delay": "36000s", "max_delay": "7200s"},
          COMMON | {"task_id": "dated", "deliver_at": (BEGAN + 3 * HOUR).isoformat()}]
 
+CHECKPOINT = "AP8="  # a worker saves it
+
 # These are about the first delivery, and a redrive ends them on purpose.
 OVER_AFTER_REDRIVE = {"delay", "deliver_at", "max_delay", "ttl"}
 REFUSED_IN_FOLLOW_UP = {"task_id", "deliver_at"}
@@ -83,7 +85,8 @@ class Fields(unittest.TestCase):
         self.call(f"queues/{queue}/tasks:run", {"selection": {"filter": {}}})
         tasks = self.call(f"queues/{queue}/tasks:dequeue", {"max_tasks": len(TASKS), "wait": "20s"})["tasks"]
         self.assertEqual(len(tasks), len(TASKS))
-        leases = [{"task_id": task["task_id"], "lease_token": task["lease_token"]} for task in tasks]
+        leases = [{"task_id": task["task_id"], "lease_token": task["lease_token"], "checkpoint": CHECKPOINT}
+                  for task in tasks]
         self.call(f"queues/{queue}/tasks:nack", {"leases": leases, **how})
 
     def make_dead_letters(self) -> None:
@@ -95,7 +98,8 @@ class Fields(unittest.TestCase):
     def assert_redriven(self, queue: str, **request: str) -> None:
         self.call("queues/mail/tasks:redrive", request)
         for task in TASKS:
-            self.assert_has(queue, task["task_id"], without(task, OVER_AFTER_REDRIVE) | {"state": "TASK_STATE_READY"})
+            self.assert_has(queue, task["task_id"],
+                            without(task, OVER_AFTER_REDRIVE) | {"state": "TASK_STATE_READY", "checkpoint": CHECKPOINT})
 
     def test_every_field_has_a_value(self) -> None:
         self.assertEqual({name for task in TASKS for name, value in task.items() if value},

@@ -15,6 +15,8 @@ constexpr Micros kAnswerSlack = 30 * kMillisecond;
 constexpr Ticket kNacksPerReject = 8;
 // One in so many extensions reports no progress.
 constexpr Ticket kExtensionsPerSilence = 3;
+// One in so many updates of leases has a checkpoint.
+constexpr Ticket kUpdatesPerCheckpoint = 5;
 // One in so many single tasks counts as a run of a schedule.
 constexpr Ticket kEnqueuesPerRun = 4;
 
@@ -56,6 +58,7 @@ void FillUpdate(const Call& call, List* list) {
     lease->set_task_id(task.task_id);
     lease->set_token(task.token);
     lease->set_worker_id(call.worker_id);
+    if (call.marker % kUpdatesPerCheckpoint == 0) lease->set_checkpoint(absl::StrCat(call.marker));
   }
   Mark(call.marker, list);
 }

@@ -523,6 +523,7 @@ void QueueOracle::OnLeased(const storage::v1::LeaseCommand& command, const stora
   Require(leased.attempt() == task.attempt + 1, kAttempts, name, " gets attempt ", leased.attempt(), " after ",
           task.attempt);
   Require(leased.snoozes() == task.snoozes, kTruth, name, " is delivered with ", leased.snoozes(), " snoozes");
+  Require(leased.checkpoint() == task.checkpoint, kTruth, name, " is delivered with checkpoint ", leased.checkpoint());
   task.leased_us = now_.cluster_time_us;
   SetDeadline(&task, command.lease_duration_us(), leased.deadline_us());
   Require(leased.deadline_us() == task.deadline_us, kDisjoint, name, " is leased until ", leased.deadline_us());
@@ -620,6 +621,7 @@ void QueueOracle::OnNack(const storage::v1::NackCommand& command, const storage:
     if (!CheckUpdate(Update::kNack, command.queue(), command.leases(i), outcome, i)) continue;
     Task& task = tasks_[KeyOf(command.queue(), command.leases(i).task_id())];
     task.nacked.insert(task.token);
+    KeepCheckpoint(command.leases(i), &task);
     if (command.snooze() && apply_version_ >= queue::kApplyVersionOfSnoozes) {
       Snooze(command, &task);
       continue;
@@ -639,6 +641,7 @@ void QueueOracle::OnExtend(const storage::v1::ExtendCommand& command, const stor
     if (std::find(task.extended.begin(), task.extended.end(), marker) == task.extended.end()) {
       SetDeadline(&task, command.lease_duration_us(), outcome.updates(i).deadline_us());
       queue::KeepNewest(marker, queue::kExtensionsKeptMax, &task.extended);
+      KeepCheckpoint(command.leases(i), &task);
       if (command.leases(i).has_progress() && apply_version_ >= queue::kApplyVersionOfProgress) {
         task.progress = ShortText(command.leases(i).progress());
       }
@@ -699,6 +702,7 @@ void QueueOracle::OnRelease(const storage::v1::ReleaseCommand& command,
     Require(!repeat || status == storage::v1::LEASE_STATUS_ALREADY_DONE, kTruth, "the repeated release of task ",
             lease.task_id(), " gets status ", status);
     if (!current) continue;
+    KeepCheckpoint(lease, task);
     if (command.by_holder() && apply_version_ >= queue::kApplyVersionOfKeptReleases) task->released.insert(task->token);
     SetState(task, Task::State::kReady);
     task->ready_from_us = 0;

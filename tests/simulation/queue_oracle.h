@@ -154,9 +154,10 @@ class QueueOracle {
     uint64_t rotating_since = 0;  // 0: it keeps its place
     bool passed = false;          // the last delivery of its lane came from the other side
     std::string progress;         // of the newest lease, as text
-    Ticket call = 0;              // that added it
-    int position = 0;             // in that call
-    LogIndex index = 0;           // its receipt
+    std::string checkpoint;
+    Ticket call = 0;     // that added it
+    int position = 0;    // in that call
+    LogIndex index = 0;  // its receipt
     Epoch epoch;
     int64_t ready_from_us = 0;
     bool slowly_redriven = false;  // so it holds up no ordered group until then
@@ -373,6 +374,10 @@ class QueueOracle {
   static int64_t BackoffOf(const Task& task);
   bool IsLast(const Task& task, uint32_t attempt) const;
   // Ends an attempt without an ack.
+  void KeepCheckpoint(const storage::v1::Lease& lease, Task* task) const {
+    if (lease.has_checkpoint() && apply_version_ >= queue::kApplyVersionOfCheckpoints)
+      task->checkpoint = lease.checkpoint();
+  }
   void EndAttempt(Task* task, int64_t ready_from_us, bool dies);
   // The same at the lease's deadline.
   void EndInSilence(Task* task);

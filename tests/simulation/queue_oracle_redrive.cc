@@ -55,6 +55,7 @@ bool QueueOracle::Move(Task* task, const storage::v1::EnqueueCommand& to, int64_
   Task& moved = Admit(to.queue(), added);
   if (moved.expires_us != 0 && apply_version_ >= queue::kApplyVersionOfFreshRedrives) moved.expires_us += delay_us;
   moved.replace_key = task->replace_key;
+  moved.checkpoint = task->checkpoint;
   moved.member = Rejoin(task->died_in);
   tasks_to_check_.emplace_back(name, kRedriven);
   Remove(task);

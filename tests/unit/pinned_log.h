@@ -57,7 +57,8 @@ inline const std::map<std::string_view, std::string_view> kPinnedGrammar = {
     {"nack", R"(nack {$held leases {$token $progress} (|delay_us: $span) reason: 'why' [3 (|||||reject: true)]
         [6 (|snooze: true whole_group: $bool)] [7 (|stack_trace: 'at (a|b)')] [8 backoff: $bool]})"},
     {"extend", "extend {$held leases {$token $progress} $duration [3 $call]}"},
-    {"release", "release {$held leases {$token} delivery: (0|0|1) [3 by_holder: $bool] [7 begun: $bool]}"},
+    {"release",
+     "release {$held leases {$token [9 (|checkpoint: 'r')]} delivery: (0|0|1) [3 by_holder: $bool] [7 begun: $bool]}"},
     {"redrive", R"(redrive {$queue [3 $request (|next: 7)] (max_tasks: (1|1|20)|$named|$named|$named)})"},
     {"named", R"(task_ids: '$old' task_ids: '$dead' [3 (|interval_us: $span) (|to {queue: 'q(0|1|2)'})]
         [5 (|max_bytes: 1 part: 1 redriven_before: 1)])"},
@@ -70,7 +71,7 @@ inline const std::map<std::string_view, std::string_view> kPinnedGrammar = {
         |[6 group_deliveries_per_1000s: (0|700|3000) group_burst: (1|2)]
         |[7 keep_done_us: (0|5|60|60)000000 keep_done_bytes: (0|9000)]))"},
     {"duration", "lease_duration_us: $span [3 default_duration: $bool]"},
-    {"progress", "[5 (|progress {done: 1 total: 2 note: 'n'})]"},
+    {"progress", "[5 (|progress {done: 1 total: 2 note: 'n'})] [9 (|checkpoint: '(|c|d)')]"},
     {"worker", "worker_id: 'w(0|1|2|3|4|5)'"},
     {"group", "group: 'g(0|1|2)'"},
     {"request", "request_id: '$serial'"},

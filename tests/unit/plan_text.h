@@ -44,6 +44,8 @@ TextPlan PlanText(const std::string& text, const ApiSettings& settings = {}) {
     refusal = PlanRevoke(request, settings, &bytes);
   } else if constexpr (std::is_same_v<Request, v1::NackRequest>) {
     refusal = PlanNack(request, settings, &bytes);
+  } else if constexpr (std::is_same_v<Request, v1::ExtendLeaseRequest>) {
+    refusal = PlanExtend(request, settings, &bytes);
   } else if constexpr (std::is_same_v<Request, v1::ConsumeRequest>) {
     refusal = PlanStreamUpdate(request, settings, &bytes);
   } else {

@@ -187,6 +187,20 @@ TEST_F(TaskRoomTest, APlainAckPassesBesideARefusedResult) {
   EXPECT_EQ(ReadTask(table_, "q", "1")->tasks(0).attempt(), 0U);
 }
 
+TEST_F(TaskRoomTest, CheckpointsCountAsGrowthOnACriticalDisk) {
+  Add(500, 1);
+  const auto save_and_wait = [this](const LeasedTaskOutcome& task) {
+    Command nack = Nack(task.task_id(), task.token(), kWindowUs);
+    nack.mutable_nack()->mutable_leases(0)->set_checkpoint(std::string(4096, 'c'));
+    OnDisk(nack);
+  };
+  EXPECT_EQ(Drain(save_and_wait), 100);
+  level_ = storage::v1::DISK_LEVEL_CRITICAL;
+  int runs = 0;
+  for (int i = 0; i < 4; ++i) runs += Drain(save_and_wait);
+  EXPECT_EQ(runs, 256);
+}
+
 TEST_F(TaskRoomTest, AHistoryFreesNothingButStopsNoDrain) {
   FillNext();
   Add(50, kLarge);

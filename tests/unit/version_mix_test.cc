@@ -188,6 +188,9 @@ class VersionMix : public ApiTest {
         {kHistory, k040, kBlocks, setting("keep_done_bytes: 5000000")},
         {kRevocations, k040, kBlocks, Plan<v1::RevokeRequest>("scope: 'a' keys: 'k'")},
         {kClockChanges, k060, kBlocks, [this] { return CatchUp(); }},
+        {kCheckpoints, k060, kBlocks, Plan<v1::ExtendLeaseRequest>("leases { task_id: 'a' checkpoint: '1' }")},
+        {kCheckpoints, k060, kBlocks, Plan<v1::NackRequest>("leases { task_id: 'a' checkpoint: '1' }")},
+        {kCheckpoints, k060, kBlocks, Plan<v1::ConsumeRequest>("extend { leases { task_id: 'a' checkpoint: '' } }")},
     };
   }
 

@@ -77,6 +77,8 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
   if (!got.tracestate().empty()) facts.push_back({"tracestate", got.tracestate()});
   if (!task.worker_id().empty()) facts.push_back({"worker", task.worker_id()});
   if (task.has_progress()) facts.push_back({"progress", ProgressOf(task.progress())});
+  if (got.has_checkpoint())
+    facts.push_back({"checkpoint", std::string(absl::StripTrailingAsciiWhitespace(got.checkpoint()))});
   if (task.has_due_time()) {
     facts.push_back({task.state() == v1::TASK_STATE_LEASED ? "leased until" : "ready at", TimeText(task.due_time())});
   }

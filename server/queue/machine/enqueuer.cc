@@ -205,6 +205,7 @@ void Enqueuer::AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t 
   if (task.redriven != nullptr) {
     row.member_of = sets_.Rejoin(task.redriven->failed_in);
     row.replace_key = task.redriven->replace_key;
+    row.checkpoint = task.redriven->checkpoint;
   }
   AdmitTask(queue, command, task, &row);
   AddWarning(outcome, position, WarningOfAdded(row));

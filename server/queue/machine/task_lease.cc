@@ -49,7 +49,7 @@ size_t TasksThatFit(const CachedQueue& queue, const storage::v1::LeaseCommand& c
   uint64_t bytes = 0;
   for (size_t taken = 0; taken < candidates.size(); ++taken) {
     const TaskRow row = DecodeTask(candidates[taken].task_bytes);
-    bytes += row.content_bytes;
+    bytes += row.content_bytes + row.checkpoint.size();
     const bool waits = taken + prefetch >= command.max_tasks();
     if ((taken > 0 && bytes > bytes_max) || (waits && IsLastAttempt(queue, row, row.attempt + 1))) return taken;
   }
@@ -93,7 +93,7 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
     if (!gates_.Pass(queue, row.lane)) continue;  // a suspect is chosen apart, so there can be one task too many
     NoteTime(*queue, TaskPhase::kWaited, std::max(row.enqueued_us, row.ready_us));
     states_.Lease(queue, candidate, &row, command);
-    leased_bytes_ += row.content_bytes;
+    leased_bytes_ += row.content_bytes + row.checkpoint.size();
     leases.push_back({candidate.task_id, row.token});
     if (entry_.results == Results::kWanted) Answer(*queue, candidate.task_id, row, candidate.content, command, outcome);
   }
@@ -143,6 +143,7 @@ void TaskMachine::Answer(const CachedQueue& queue, std::string_view task_id, con
   task->set_last_attempt(IsLastAttempt(queue, row, row.attempt));
   task->set_lease_duration_us(LeaseDuration(queue, command));
   task->set_snoozes(row.snoozes);
+  if (!row.checkpoint.empty()) task->set_checkpoint(row.checkpoint);
   const bool has_lane = row.lane != 0 && ledger_.uncounted().Get(NumberKey(RowKind::kLane, row.lane, &key_), &value_);
   const LaneRow lane = has_lane ? DecodeLane(value_) : LaneRow();
   if (has_lane) task->set_group(std::string(lane.group));

@@ -367,6 +367,7 @@ void TaskStates::Retire(CachedQueue* queue, std::string_view task_id, TaskRow* r
   row->position = 0;
   row->added_after_us = row->max_delay_us = 0;
   row->snooze_reason.clear();
+  row->checkpoint.clear();
   row->suspicion = Suspicion::kNone;
   Put(*queue, task_id, *row);
   (keyed ? queue->ended_keyed : queue->ended).emplace_back(task_id);

@@ -36,6 +36,14 @@ void NoteProgress(const storage::v1::Lease& lease, TaskRow* row) {
                               .note = CutText(lease.progress().note(), kProgressNoteBytesMax)};
 }
 
+// It outlasts the lease, so on a critical disk it counts as what workers add (disk_limit.h).
+void KeepCheckpoint(const AppliedEntry& entry, const storage::v1::Lease& lease, QueueRow* queue, TaskRow* row) {
+  if (!lease.has_checkpoint() || entry.version < kApplyVersionOfCheckpoints) return;
+  const size_t bytes = lease.checkpoint().size();
+  if (entry.disk_critical() && bytes > row->checkpoint.size()) queue->growth += bytes - row->checkpoint.size();
+  row->checkpoint = lease.checkpoint();
+}
+
 }  // namespace
 
 void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome* outcome) {
@@ -46,6 +54,7 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
       return UpdateEach(
           command.nack(), LeaseEnd::kNacked,
           [&](CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row) {
+            KeepCheckpoint(entry_, lease, &queue->row, row);
             // An older build counts the attempt, so its version's rules must too.
             const bool snoozes = command.nack().snooze() && entry_.version >= kApplyVersionOfSnoozes;
             if (snoozes) return Snooze(queue, lease.task_id(), row, command.nack());
@@ -66,6 +75,7 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
             if (command.release().by_holder() && entry_.version >= kApplyVersionOfKeptReleases) {
               KeepNewest(row->token, kNacksKeptMax, &row->released);
             }
+            KeepCheckpoint(entry_, lease, &queue->row, row);
             if (row->lacked_room) queue->row.growth += kWastedRunBytes;
             if (!command.release().begun()) Refund(queue, *row);
             states_.Leave(queue, row);
@@ -177,6 +187,7 @@ void TaskMachine::ExtendLease(CachedQueue* queue, const storage::v1::Lease& leas
   if (repeated && !entry_.Planted(PlantedBug::kExtensionDoneAgain)) return;
   if (command.call() != 0) KeepNewest(command.call(), kExtensionsKeptMax, &row->extended);
   if (entry_.version >= kApplyVersionOfProgress) NoteProgress(lease, row);
+  KeepCheckpoint(entry_, lease, &queue->row, row);
   const int64_t before_us = row->due_us;
   leases_.SetDeadline(*queue, LeaseDuration(*queue, command), row);
   states_.Put(*queue, lease.task_id(), *row);

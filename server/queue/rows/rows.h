@@ -411,6 +411,7 @@ struct TaskRow {
   std::string outrun_by;       // leased: a newer task with its key that was delivered meanwhile
   std::string revoke_key;      // with its scope; until it ends
   int64_t skipped_us = 0;      // leased: what catch-ups had skipped since `leased_us` when the deadline was set
+  std::string checkpoint;      // until it ends
   // Views into the decoded bytes, or into the command.
   std::string_view worker_id;       // leased: who has it; ended: who acked it by name
   std::string_view request_id;      // leased

@@ -129,6 +129,7 @@ std::optional<storage::v1::TaskPage> ReadTask(const Table& table, std::string_vi
     return page;
   }
   FillAttempts(table, {of->number, row.sequence}, Attempts::kAllWithTraces, task);
+  task->set_checkpoint(row.checkpoint);
   std::string content;
   FillContent(FindContent(table, of->number, row, &key, &content), task);
   return page;

@@ -163,21 +163,22 @@ void AConsumer(Story& s) {
   }
 }
 
-// Every call takes a report with its lease, but only an extension keeps it.
+// Every call takes a report with its lease, but only an extension keeps it. Its checkpoint outlasts the lease.
 void ProgressReports(Story& s) {
   const auto reporting = [](const Reply& taken, int done) {
-    return absl::StrReplaceAll(taken.Leases(), {{"{", StrCat("{ progress { done: ", done, " total: 9 note: 'ü' }")}});
+    return absl::StrReplaceAll(
+        taken.Leases(), {{"{", StrCat("{ checkpoint: '", done, "' progress { done: ", done, " total: 9 note: 'ü' }")}});
   };
   const auto shown = [&] { return s.Call("GetTask", "task_id: '0'"); };
   s.Call("EnqueueBatch", Tasks(3));
   const Reply first = Take(s);
   s.Call("ExtendLease", reporting(first, 1) + "lease_duration { seconds: 3600 }").Settled("results.status", 1);
   s.Call("ExtendLease", first.Leases() + "lease_duration { seconds: 3600 }").Settled("results.status", 1);
-  shown().Is("task.progress.done task.progress.total task.progress.note", "1 9 ü");
+  shown().Is("task.progress.done task.progress.total task.progress.note checkpoint", "1 9 ü 1");
   s.Call("Nack", reporting(first, 2) + "not_begun: true").Settled("results.status", 1);
-  const Reply second = Take(s).Is("tasks.task_id", "0");
+  const Reply second = Take(s).Is("tasks.task_id tasks.checkpoint", "0 2");
   s.Call("ExtendLease", reporting(first, 3)).Is("results.status", "ACK_STATUS_STALE_LEASE");
-  shown().Counts("task.progress", 0);
+  shown().Counts("task.progress", 0).Is("checkpoint", "2");
   Story::Stream stream(&s, "Consume");
   stream.Write(StrCat("start { queue: '$q' } extend {", reporting(second, 4), "lease_duration { seconds: 3600 } }"));
   stream.Read("extend").Settled("extend.results.status", 1);

@@ -271,7 +271,7 @@ class GetTaskRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ..., history_number: _Optional[int] = ...) -> None: ...
 
 class GetTaskResponse(_message.Message):
-    __slots__ = ["attempts", "headers", "index", "payload", "result", "result_problem", "task", "traceparent", "tracestate"]
+    __slots__ = ["attempts", "checkpoint", "headers", "index", "payload", "result", "result_problem", "task", "traceparent", "tracestate"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -280,6 +280,7 @@ class GetTaskResponse(_message.Message):
         value: str
         def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
+    CHECKPOINT_FIELD_NUMBER: _ClassVar[int]
     HEADERS_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_FIELD_NUMBER: _ClassVar[int]
@@ -289,6 +290,7 @@ class GetTaskResponse(_message.Message):
     TRACEPARENT_FIELD_NUMBER: _ClassVar[int]
     TRACESTATE_FIELD_NUMBER: _ClassVar[int]
     attempts: _containers.RepeatedCompositeFieldContainer[Attempt]
+    checkpoint: bytes
     headers: _containers.ScalarMap[str, str]
     index: int
     payload: bytes
@@ -297,7 +299,7 @@ class GetTaskResponse(_message.Message):
     task: Task
     traceparent: str
     tracestate: str
-    def __init__(self, task: _Optional[_Union[Task, _Mapping]] = ..., attempts: _Optional[_Iterable[_Union[Attempt, _Mapping]]] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., index: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ...) -> None: ...
+    def __init__(self, task: _Optional[_Union[Task, _Mapping]] = ..., attempts: _Optional[_Iterable[_Union[Attempt, _Mapping]]] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., index: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., checkpoint: _Optional[bytes] = ...) -> None: ...
 
 class GetTaskStatusRequest(_message.Message):
     __slots__ = ["consistency", "queue", "task_id"]

@@ -261,31 +261,35 @@ class ExtendLeaseResponse(_message.Message):
     def __init__(self, results: _Optional[_Iterable[_Union[ExtendLeaseResult, _Mapping]]] = ...) -> None: ...
 
 class ExtendLeaseResult(_message.Message):
-    __slots__ = ["lease_deadline", "status", "task_id"]
+    __slots__ = ["checkpoint_saved", "lease_deadline", "status", "task_id"]
+    CHECKPOINT_SAVED_FIELD_NUMBER: _ClassVar[int]
     LEASE_DEADLINE_FIELD_NUMBER: _ClassVar[int]
     STATUS_FIELD_NUMBER: _ClassVar[int]
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
+    checkpoint_saved: bool
     lease_deadline: _timestamp_pb2.Timestamp
     status: AckStatus
     task_id: str
-    def __init__(self, task_id: _Optional[str] = ..., status: _Optional[_Union[AckStatus, str]] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    def __init__(self, task_id: _Optional[str] = ..., status: _Optional[_Union[AckStatus, str]] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., checkpoint_saved: bool = ...) -> None: ...
 
 class LeaseRef(_message.Message):
-    __slots__ = ["lease_token", "progress", "result", "result_problem", "task_id"]
+    __slots__ = ["checkpoint", "lease_token", "progress", "result", "result_problem", "task_id"]
+    CHECKPOINT_FIELD_NUMBER: _ClassVar[int]
     LEASE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_FIELD_NUMBER: _ClassVar[int]
     RESULT_FIELD_NUMBER: _ClassVar[int]
     RESULT_PROBLEM_FIELD_NUMBER: _ClassVar[int]
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
+    checkpoint: bytes
     lease_token: int
     progress: Progress
     result: bytes
     result_problem: str
     task_id: str
-    def __init__(self, task_id: _Optional[str] = ..., lease_token: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., progress: _Optional[_Union[Progress, _Mapping]] = ...) -> None: ...
+    def __init__(self, task_id: _Optional[str] = ..., lease_token: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., progress: _Optional[_Union[Progress, _Mapping]] = ..., checkpoint: _Optional[bytes] = ...) -> None: ...
 
 class LeasedTask(_message.Message):
-    __slots__ = ["attempt", "deferred", "enqueue_time", "group", "headers", "last_attempt", "lease_deadline", "lease_duration", "lease_token", "no_reserve", "payload", "priority", "queue", "set", "snoozes", "task_id", "time_limit", "traceparent", "tracestate"]
+    __slots__ = ["attempt", "checkpoint", "deferred", "enqueue_time", "group", "headers", "last_attempt", "lease_deadline", "lease_duration", "lease_token", "no_reserve", "payload", "priority", "queue", "set", "snoozes", "task_id", "time_limit", "traceparent", "tracestate"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -294,6 +298,7 @@ class LeasedTask(_message.Message):
         value: str
         def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
+    CHECKPOINT_FIELD_NUMBER: _ClassVar[int]
     DEFERRED_FIELD_NUMBER: _ClassVar[int]
     ENQUEUE_TIME_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
@@ -313,6 +318,7 @@ class LeasedTask(_message.Message):
     TRACEPARENT_FIELD_NUMBER: _ClassVar[int]
     TRACESTATE_FIELD_NUMBER: _ClassVar[int]
     attempt: int
+    checkpoint: bytes
     deferred: bool
     enqueue_time: _timestamp_pb2.Timestamp
     group: str
@@ -331,7 +337,7 @@ class LeasedTask(_message.Message):
     time_limit: _duration_pb2.Duration
     traceparent: str
     tracestate: str
-    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., attempt: _Optional[int] = ..., lease_token: _Optional[int] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., deferred: bool = ..., snoozes: _Optional[int] = ..., group: _Optional[str] = ..., priority: _Optional[int] = ..., no_reserve: bool = ..., last_attempt: bool = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., attempt: _Optional[int] = ..., lease_token: _Optional[int] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., deferred: bool = ..., snoozes: _Optional[int] = ..., group: _Optional[str] = ..., priority: _Optional[int] = ..., no_reserve: bool = ..., last_attempt: bool = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., checkpoint: _Optional[bytes] = ...) -> None: ...
 
 class NackRequest(_message.Message):
     __slots__ = ["backoff", "delay", "leases", "not_begun", "queue", "reason", "reject", "snooze", "stack_trace", "whole_group"]
