@@ -16,12 +16,13 @@ HandlerThread::Handler WithToken(Worker::Handler handler) {
   return [handler = std::move(handler)](const v1::LeasedTask& task, const std::stop_token&) { return handler(task); };
 }
 
-HandlerThread::Handler WithToken(Worker::AttemptHandler handler, std::shared_ptr<ProgressDesk> desk) {
+HandlerThread::Handler WithToken(Worker::AttemptHandler handler, std::shared_ptr<HandlerDesk> desk) {
   return [handler = std::move(handler), desk = std::move(desk)](const v1::LeasedTask& task, std::stop_token stop) {
     v1::LeasedTask lease;
     lease.set_task_id(task.task_id());
     lease.set_lease_token(task.lease_token());
-    return handler(task, Attempt(std::move(stop), std::bind_front(&ProgressDesk::Report, desk, std::move(lease))));
+    return handler(task, Attempt(std::move(stop), std::bind_front(&HandlerDesk::Report, desk, lease),
+                                 desk->stopping_token(), std::bind_front(&HandlerDesk::SaveCheckpoint, desk, lease)));
   };
 }
 
@@ -82,6 +83,14 @@ absl::Status RunWorkers(const std::vector<Worker*>& workers) {
 
 void Worker::ReportProgress(const v1::LeasedTask& task, v1::Progress progress) {
   if (core() != nullptr) core_->desk()->Report(task, std::move(progress));
+}
+
+absl::Status Worker::SaveCheckpoint(const v1::LeasedTask& task, std::string checkpoint) {
+  return core() == nullptr ? CheckProcess() : core_->desk()->SaveCheckpoint(task, std::move(checkpoint));
+}
+
+std::stop_token Worker::stopping_token() const {
+  return core() == nullptr ? std::stop_token() : core_->desk()->stopping_token();
 }
 
 void Worker::Pause() {

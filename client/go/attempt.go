@@ -88,6 +88,7 @@ func (r *run) call(ctx context.Context, task attempt, ended chan<- outcome) {
 		EnqueuedAt: task.EnqueueTime.AsTime(), Set: task.Set, reports: task.reports, followUps: &followUpList{},
 		Traceparent: task.Traceparent, Tracestate: task.Tracestate, Deferred: task.Deferred, Snoozes: int(task.Snoozes),
 		Group: task.Group, Priority: int(task.GetPriority()), LastAttempt: task.LastAttempt,
+		Checkpoint: task.Checkpoint, Stopping: r.stop.Done(), save: r.saver(ctx, task.LeasedTask),
 	}
 	result, followUps, err := r.runHandler(ctx, d)
 	if err == nil {

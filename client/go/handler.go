@@ -116,7 +116,13 @@ type Delivery struct {
 	Priority int
 	// If this attempt fails, the task becomes a dead letter. Never true with nodes older than 0.5.0.
 	LastAttempt bool
+	// What SaveCheckpoint last got, in this delivery or an earlier one. Empty if there is none.
+	Checkpoint []byte
+	// Closed when the worker begins to stop. The handler can finish, or hand the task back with Snooze(0, ""), which uses no
+	// attempt.
+	Stopping <-chan struct{} `json:"-" yaml:"-" xml:"-"`
 
+	save      func(context.Context, []byte) error
 	followUps *followUpList
 	reports   *reports
 }

@@ -11,6 +11,9 @@ sys.path.append(f"{sys.path[0]}/..")
 from harness import FILAD, TOP, main, wait_until
 from harness.cluster import Cluster, Refused
 
+import fila
+from fila import _waiting
+
 
 class Upgrade(unittest.TestCase):
     def answer(self, path, body):
@@ -93,6 +96,25 @@ class RulesFrom2a00ce77(Upgrade):
         self.assertEqual(c.call("failures", node=1)["retrying"], str(upgraded))
         self.assertEqual(c.call(*run, node=1)["started"], "1")
 
+    def check_checkpoints(self, queue, upgraded):
+        """An old leader ignores a checkpoint, and a new one refuses it. The handler learns of both."""
+        @fila.worker(queue)
+        def save(task):
+            try:
+                task.save_checkpoint(7)
+            except fila.UpgradeNeeded:
+                return "refused"
+            return c.call(f"queues/{queue}/tasks/{task.id}?payloads=text")["checkpoint_text"]
+
+        c = self.cluster
+        with fila.Client(c.address(1)) as client:
+            receipt = client.enqueue(queue, "")
+            _waiting.run_ready(client, [save])
+            self.assertEqual(client.wait(receipt).text, "7" if upgraded == 3 else "refused")
+        c.call(f"queues/{queue}/tasks", {})
+        log = c.run("work", "--queue", queue, "--exec", "echo 7 >$FILA_CHECKPOINT; exit 65").stderr
+        self.assertEqual("its checkpoint was refused" in log, upgraded < 3, log)
+
     def test_sets_and_retries_change_with_the_last_node(self):
         for node in self.upgraded_nodes("2a00ce77"):
             name = f"step-{node}"
@@ -103,6 +125,7 @@ class RulesFrom2a00ce77(Upgrade):
             self.assertIn("'lag': '0s'" if node == 3 else "UPGRADE_NEEDED", self.answer("cluster:catchUpClock", {}))
             self.assertEqual("0.6.0" in self.cluster.run("cluster", "catch-up").stderr, node != 3)
             self.check_retries(name, node)
+            self.check_checkpoints(f"export-{node}", node)
             self.cluster.fila("cluster", "verify")
 
 

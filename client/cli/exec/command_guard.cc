@@ -41,8 +41,7 @@ struct SpawnPlan {
     posix_spawn_file_actions_adddup2(&files, start.input, STDIN_FILENO);
     posix_spawn_file_actions_adddup2(&files, start.output, STDOUT_FILENO);
     posix_spawn_file_actions_adddup2(&files, start.errors, STDERR_FILENO);
-    posix_spawn_file_actions_adddup2(&files, start.reports, start.reports);  // clears FD_CLOEXEC
-    posix_spawn_file_actions_adddup2(&files, start.snooze, start.snooze);
+    for (const int file : start.others) posix_spawn_file_actions_adddup2(&files, file, file);  // clears FD_CLOEXEC
     posix_spawnattr_init(&attributes);
     posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
     sigset_t signals;

@@ -13,6 +13,7 @@
 #include <sys/types.h>
 
 #include <optional>
+#include <vector>
 
 namespace fila::cli {
 
@@ -25,8 +26,7 @@ class CommandGuard {
     int input;
     int output;
     int errors;
-    int reports;  // stays open under its own number, so it hides none that the user has passed on
-    int snooze;   // the same
+    std::vector<int> others;  // stay open under their own numbers, so they hide none that the user has passed on
   };
 
   // Returns when the command has started.

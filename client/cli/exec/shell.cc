@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <optional>
 #include <thread>
 
@@ -28,6 +29,7 @@ constexpr size_t kTailBytes = 64 << 10;  // of the start and of the end of stder
 constexpr size_t kReadBytes = 4096;
 constexpr size_t kReasonBytes = 200;  // the longest reason; a node keeps 256 bytes per attempt
 constexpr size_t kReportBytes = 512;  // of a line of progress: two numbers, and more than a node keeps of a note
+constexpr auto kCheckpointLookPeriod = std::chrono::milliseconds(100);
 // The exit codes of a shell that could not find or run a command (POSIX, 2.8.2).
 constexpr int kCanNotRun = 126;
 constexpr int kNotFound = 127;
@@ -98,7 +100,7 @@ bool WriteAll(int to, std::string_view text) {
 class Relay {
  public:
   Relay(std::string_view input, Pipes& pipes, ShellOutput where, size_t kept_max, const Shell::Show& show,
-        const Shell::Show& report)
+        const Shell::Show& report, CheckpointFile* checkpoint)
       : input_(input),
         to_(pipes.input.write_end),
         output_(pipes.output.read_end),
@@ -108,7 +110,8 @@ class Relay {
         where_(where),
         kept_max_(kept_max),
         show_(show),
-        report_(report) {
+        report_(report),
+        checkpoint_(checkpoint) {
     thread_ = std::thread([this] {
       Run();
       if (!line_.empty()) EndReport();
@@ -129,20 +132,28 @@ class Relay {
  private:
   void Run() {
     fcntl(to_, F_SETFL, O_NONBLOCK);
-    while (output_ >= 0 || errors_ >= 0 || reports_ >= 0 || to_ >= 0) {
+    while (true) {
       if (input_.empty()) Pipe::Close(&to_);
       pollfd ends[] = {{.fd = output_, .events = POLLIN, .revents = 0},
                        {.fd = errors_, .events = POLLIN, .revents = 0},
                        {.fd = to_, .events = POLLOUT, .revents = 0},
                        {.fd = end_, .events = POLLIN, .revents = 0},
                        {.fd = reports_, .events = POLLIN, .revents = 0}};
-      if (poll(ends, std::size(ends), -1) < 0) continue;  // EINTR
+      if (poll(ends, std::size(ends), kCheckpointLookPeriod.count()) < 0) continue;  // EINTR
       if (ends[3].revents != 0) return ReadRest();
+      LookAtCheckpoint();
       if (ends[0].revents != 0) TakeOutput();
       if (ends[1].revents != 0) TakeErrors();
       if (ends[2].revents != 0) Feed();
       if (ends[4].revents != 0) TakeReports();
     }
+  }
+
+  void LookAtCheckpoint() {
+    const auto now = std::chrono::steady_clock::now();
+    if (checkpoint_ == nullptr || now < next_look_) return;
+    next_look_ = now + kCheckpointLookPeriod;
+    checkpoint_->Look();
   }
 
   // Reads only what is in the pipe now: a process that the command left behind could write forever.
@@ -216,6 +227,8 @@ class Relay {
   const size_t kept_max_;
   const Shell::Show& show_;
   const Shell::Show& report_;
+  CheckpointFile* const checkpoint_;
+  std::chrono::steady_clock::time_point next_look_;
   std::array<char, kReadBytes> bytes_;
   std::string kept_;
   bool output_lost_ = false;
@@ -243,14 +256,33 @@ std::vector<char*> EnvironmentWith(std::vector<std::string>& added) {
 }  // namespace
 
 Shell::Shell(std::string command, ShellOutput output, Show show, size_t kept_max)
-    : command_(std::move(command)), output_(output), show_(std::move(show)), kept_max_(kept_max) {}
+    : command_(std::move(command)),
+      output_(output),
+      show_(std::move(show)),
+      kept_max_(kept_max),
+      stopping_(memfd_create("stopping", MFD_CLOEXEC)) {}
+
+Shell::~Shell() {
+  if (stopping_ >= 0) close(stopping_);
+}
+
+void Shell::AnnounceStop() const { WriteAll(stopping_, "stopping\n"); }
 
 CommandEnd Shell::Run(std::string_view input, const Variables& variables, const std::stop_token& stop,
-                      const Show& report) {
+                      const Show& report, CheckpointFile* checkpoint) {
   Pipes pipes;
   if (!pipes.valid()) return {Describe("be given its input", errno)};
-  std::vector<std::string> added = {absl::StrCat("FILA_PROGRESS=/dev/fd/", pipes.reports.write_end),
-                                    absl::StrCat("FILA_SNOOZE=/dev/fd/", pipes.snooze)};
+  std::vector<std::string> added;
+  std::vector<int> files;
+  const auto pass = [&](const char* name, int file) {
+    added.push_back(absl::StrCat(name, "=/dev/fd/", file));
+    files.push_back(file);
+  };
+  pass("FILA_PROGRESS", pipes.reports.write_end);
+  pass("FILA_SNOOZE", pipes.snooze);
+  pass("FILA_STOPPING", stopping_);
+  if (checkpoint != nullptr) pass("FILA_CHECKPOINT", checkpoint->descriptor());
+  if (std::ranges::min(files) < 0) return {"could not be given its files"};
   for (const auto& [name, value] : variables) added.push_back(absl::StrCat(name, "=", value));
   const std::vector<char*> environment = EnvironmentWith(added);
   std::string names[] = {"sh", "-c", command_};
@@ -260,8 +292,7 @@ CommandEnd Shell::Run(std::string_view input, const Variables& variables, const 
                       .input = pipes.input.read_end,
                       .output = pipes.output.write_end,
                       .errors = pipes.errors.write_end,
-                      .reports = pipes.reports.write_end,
-                      .snooze = pipes.snooze});
+                      .others = std::move(files)});
   if (guard.error() != 0) return {Describe("be started", guard.error())};
   const std::stop_callback on_stop(stop, [&guard] { guard.Kill(); });
   const std::stop_callback on_end_all(end_all_.get_token(), [&guard] { guard.Kill(); });
@@ -269,7 +300,7 @@ CommandEnd Shell::Run(std::string_view input, const Variables& variables, const 
   Pipe::Close(&pipes.output.write_end);
   Pipe::Close(&pipes.errors.write_end);
   Pipe::Close(&pipes.reports.write_end);
-  Relay relay(input, pipes, output_, kept_max_, show_, report);
+  Relay relay(input, pipes, output_, kept_max_, show_, report, checkpoint);
   const std::optional<int> status = guard.Wait();
   relay.Finish();
   if (!status) return {"was killed together with its parent process"};

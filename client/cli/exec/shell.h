@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/cli/exec/checkpoint_file.h"
 #include "client/cli/exec/error_text.h"
 
 namespace fila::cli {
@@ -45,13 +46,19 @@ class Shell {
 
   // `kept_max`: how many bytes of stdout to keep for CommandEnd.
   Shell(std::string command, ShellOutput output, Show show, size_t kept_max = 0);
+  ~Shell();
+  Shell(const Shell&) = delete;
+  Shell& operator=(const Shell&) = delete;
 
   // Runs the command and waits for its end. It runs through /bin/sh in its own process group, so Ctrl-C in the terminal
   // only reaches `fila`. It need not read its input. `variables` join its environment. `stop` kills it. Unless
   // it exits with 0, all that it has started is gone when this returns (command_guard.h).
   // `report` gets the start of each line that the command writes to the file in FILA_PROGRESS, on another thread.
+  // That thread also looks at `checkpoint`, if there is one.
   CommandEnd Run(std::string_view input, const Variables& variables, const std::stop_token& stop = {},
-                 const Show& report = nullptr);
+                 const Show& report = nullptr, CheckpointFile* checkpoint = nullptr);
+  // From now on, the file in FILA_STOPPING is not empty.
+  void AnnounceStop() const;
   // Kills all running commands, and later ones too.
   void EndAll() { end_all_.request_stop(); }
 
@@ -60,6 +67,7 @@ class Shell {
   const ShellOutput output_;
   const Show show_;
   const size_t kept_max_;
+  const int stopping_;  // FILA_STOPPING, for all commands
   std::stop_source end_all_;
 };
 

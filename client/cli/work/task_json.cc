@@ -25,6 +25,12 @@ void AppendString(std::string& json, std::string_view prefix, std::string_view t
   }
 }
 
+// `start` ends with the field's name, without its closing quote.
+void AppendBytes(std::string& json, std::string_view start, const std::string& bytes) {
+  json += start;
+  IsUtf8(bytes) ? AppendString(json, R"(":)", bytes) : AppendString(json, R"(_base64":)", absl::Base64Escape(bytes));
+}
+
 }  // namespace
 
 std::string TaskJson(const v1::LeasedTask& task) {
@@ -34,11 +40,7 @@ std::string TaskJson(const v1::LeasedTask& task) {
   json.reserve(task.payload().size() + kUsualFieldsBytes);
   AppendString(json, R"({"queue":)", task.queue());
   AppendString(json, R"(,"task_id":)", task.task_id());
-  if (IsUtf8(task.payload())) {
-    AppendString(json, R"(,"payload":)", task.payload());
-  } else {
-    AppendString(json, R"(,"payload_base64":)", absl::Base64Escape(task.payload()));
-  }
+  AppendBytes(json, R"(,"payload)", task.payload());
   json += R"(,"headers":{)";
   for (const auto& [name, value] : task.headers()) {
     AppendString(json, json.ends_with('{') ? "" : ",", name);
@@ -57,6 +59,7 @@ std::string TaskJson(const v1::LeasedTask& task) {
   absl::StrAppend(&json, R"(,"no_reserve":)", task.no_reserve() ? "true" : "false");
   absl::StrAppend(&json, R"(,"last_attempt":)", task.last_attempt() ? "true" : "false");
   if (task.has_lease_duration()) AppendString(json, R"(,"lease_duration":)", TimeUtil::ToString(task.lease_duration()));
+  if (task.has_checkpoint()) AppendBytes(json, R"(,"checkpoint)", task.checkpoint());
   json += '}';
   return json;
 }

@@ -121,6 +121,11 @@ class TaskHandler {
   // Whether it can handle more tasks.
   bool usable() const { return printer_.status().ok() && !unusable_; }
 
+  // Called when the worker begins to stop, for whatever reason.
+  void AnnounceStop() const {
+    if (shell_.has_value()) shell_->AnnounceStop();
+  }
+
   // Called at the first signal. Running commands finish first, which can take long.
   void Stop() {
     const size_t running = turns_.taken();
@@ -239,8 +244,12 @@ class TaskHandler {
   }
 
   Verdict RunCommand(const v1::LeasedTask& task, const std::stop_token& stop, client::Worker& worker) {
-    CommandEnd end = shell_->Run(task.payload(), VariablesOf(task), stop,
-                                 [&](std::string_view line) { worker.ReportProgress(task, ParseProgress(line)); });
+    CheckpointFile checkpoint(task.checkpoint(),
+                              [&](std::string text) { return SaveCheckpoint(task, std::move(text), worker); });
+    const auto report = [&](std::string_view line) { worker.ReportProgress(task, ParseProgress(line)); };
+    CommandEnd end = shell_->Run(task.payload(), VariablesOf(task), stop, report, &checkpoint);
+    const bool done = end.problem.empty() && end.snooze.empty();
+    const absl::Status saved = done ? absl::OkStatus() : checkpoint.Finish();
     const std::string& problem = end.problem;
     if (end.output_lost) return BecomeUnusable("the output of the command can't be written");
     if (!problem.empty() && hurried_) return Hurried();
@@ -250,12 +259,25 @@ class TaskHandler {
       return BecomeUnusable(absl::StrCat("the command can't be run (", problem, ")"));
     }
     command_ran_ = true;
-    if (!end.snooze.empty()) return ParseSnooze(end.snooze);
-    if (problem.empty()) return Succeed(task, std::move(end.output));
+    if (done) return Succeed(task, std::move(end.output));
+    // Otherwise the task could be handed back for ever, without getting anywhere.
+    if (problem.empty() && absl::IsInvalidArgument(saved)) return Verdict::Retry(std::string(saved.message()));
+    if (problem.empty()) return ParseSnooze(end.snooze);
     return {.kind = Verdict::Kind::kNack,
             .reason = absl::StrCat("the command ", problem),
             .reject = end.rejects,
             .stack_trace = std::move(end.errors)};
+  }
+
+  // The command can't learn of a refusal, so its user must.
+  absl::Status SaveCheckpoint(const v1::LeasedTask& task, std::string checkpoint, client::Worker& worker) {
+    absl::Status saved = worker.SaveCheckpoint(task, std::move(checkpoint));
+    const bool refused = absl::IsInvalidArgument(saved) || absl::IsFailedPrecondition(saved);
+    if (refused && !warned_of_checkpoint_.exchange(true)) {
+      progress_.Say(
+          absl::StrCat("task ", task.task_id(), ": its checkpoint was refused (logged only once): ", saved.message()));
+    }
+    return saved;
   }
 
   // The worker stops, and the attempt does not count.
@@ -358,6 +380,7 @@ class TaskHandler {
   std::atomic<bool> hurried_{false};
   std::atomic<bool> command_ran_{false};
   std::atomic<bool> unusable_{false};
+  std::atomic<bool> warned_of_checkpoint_{false};
   std::string unusable_reason_;
   const absl::Time began_ = absl::Now();
   uint64_t acked_ = 0;
@@ -410,6 +433,7 @@ int RunWork(const Common& common, const WorkSettings& settings, Console& console
         handler.Report(task, verdict, settlement);
         if (!handler.usable()) worker.Stop();
       });
+  const std::stop_callback on_stopping(worker.stopping_token(), [&handler] { handler.AnnounceStop(); });
   signals.OnStop(
       [&] {
         stopped = true;
@@ -468,7 +492,8 @@ void DeclareWork(Command fila) {
       "TRACESTATE in its environment; it reports "
       "progress with: echo 3/10 a note > $FILA_PROGRESS; exit code 0 acknowledges the task, 65 rejects it for good, "
       "any other returns it for a retry; to snooze the task, it exits with 0 after: echo 60s: a reason > $FILA_SNOOZE "
-      "(or, for its whole group: echo group 60s)",
+      "(or, for its whole group: echo group 60s); the file $FILA_CHECKPOINT has what the last delivery wrote to it, "
+      "and [ -s $FILA_STOPPING ] tells whether the worker is stopping",
       CommandProblem);
   DeclarePost(work, to.post).Excludes(exec.Excludes(leave)).Excludes(leave);
   const Option then = work.Queue("--then", to.then,

@@ -89,6 +89,12 @@ bool LeaseKeeper::Overdue(const v1::LeasedTask& task) {
          std::chrono::steady_clock::now() >= std::min(lease->second.limit_at, lease->second.lost_at);
 }
 
+bool LeaseKeeper::IsLive(const v1::LeasedTask& task) {
+  const Lock lock(mutex_);
+  const auto lease = leases_.find(KeyOf(task));
+  return lease != leases_.end() && lease->second.over == Interruption::kNone;
+}
+
 std::stop_token LeaseKeeper::Begin(const v1::LeasedTask& task) {
   const Lock lock(mutex_);
   const auto found = leases_.find(KeyOf(task));

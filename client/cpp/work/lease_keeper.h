@@ -38,6 +38,8 @@ class LeaseKeeper {
   void Add(const v1::LeasedTask& task);
   // Whether a task that has not begun must go back, because its attempt is over.
   bool Overdue(const v1::LeasedTask& task);
+  // Whether the worker still has the task, and its attempt goes on.
+  bool IsLive(const v1::LeasedTask& task);
   // Returns a token that asks to stop when the attempt is over.
   std::stop_token Begin(const v1::LeasedTask& task);
   // Sends this with the next extension, which comes early for it.

@@ -54,7 +54,7 @@ WorkerCore::WorkerCore(Client& client, WorkerOptions options, bool stoppable, Se
       leases_(std::make_unique<LeaseKeeper>(client_, options_)) {
   settler_ =
       std::make_unique<Settler>(client_, options_, *leases_, *pending_, std::bind_front(&WorkerCore::OnSettled, this));
-  desk_ = std::make_shared<ProgressDesk>(leases_.get());
+  desk_ = std::make_shared<HandlerDesk>(&client_, &options_, leases_.get());
 }
 
 void WorkerCore::Start(HandlerThread::Handler handler) {

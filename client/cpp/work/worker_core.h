@@ -13,10 +13,10 @@
 #include <thread>
 #include <vector>
 
+#include "client/cpp/work/handler_desk.h"
 #include "client/cpp/work/handler_thread.h"
 #include "client/cpp/work/lease_keeper.h"
 #include "client/cpp/work/pending_calls.h"
-#include "client/cpp/work/progress_desk.h"
 #include "client/cpp/work/settler.h"
 #include "client/cpp/work/short_reserve.h"
 #include "fila/client.h"
@@ -34,7 +34,7 @@ class WorkerCore {
   // Stops, waits for the end, and joins the threads.
   void Finish();
 
-  const std::shared_ptr<ProgressDesk>& desk() const { return desk_; }
+  const std::shared_ptr<HandlerDesk>& desk() const { return desk_; }
   // For Run. `count` is 1 for the first signal.
   void OnSignal(int count);
 
@@ -131,7 +131,7 @@ class WorkerCore {
   std::thread watchdog_;
   const std::shared_ptr<PendingCalls> pending_;
   std::unique_ptr<Settler> settler_;
-  std::shared_ptr<ProgressDesk> desk_;
+  std::shared_ptr<HandlerDesk> desk_;
   std::unique_ptr<LeaseKeeper> leases_;  // last, because its threads use the other members
 };
 

@@ -26,10 +26,14 @@ void WorkerCore::Stop() {
   Lock lock(mutex_);
   StartGrace(options_.grace);
   Drop(lock);
+  const std::shared_ptr<HandlerDesk> desk = desk_;  // without the mutex, the worker can end
+  lock.unlock();
+  desk->AnnounceStop();
 }
 
 void WorkerCore::Hurry() {
   const Lock lock(mutex_);
+  if (dropping_) desk_->Hurry();
   hurried_ = true;
   watchdog_wake_.notify_all();
   if (grace_ends_ != TimePoint::max()) StartGrace(absl::ZeroDuration());
@@ -53,6 +57,7 @@ void WorkerCore::Fail(absl::Status failure) {
   stopping_ = true;
   failure_.Update(std::move(failure));
   StartGrace(options_.grace);
+  watchdog_wake_.notify_all();
 }
 
 void WorkerCore::StartGrace(absl::Duration grace) {
@@ -76,6 +81,12 @@ void WorkerCore::Drop(Lock& lock) {
 void WorkerCore::WatchHandlers() {
   Lock lock(mutex_);
   while (!Ended() && !(dropping_ && running_ == 0)) {
+    if (!failure_.ok() && !desk_->stopping_token().stop_requested()) {  // Fail holds the mutex
+      lock.unlock();
+      desk_->AnnounceStop();
+      lock.lock();
+      continue;
+    }
     const TimePoint now = std::chrono::steady_clock::now();
     if (now >= grace_ends_) return EndGrace(lock);
     if (now >= short_reserve_->deadline()) {

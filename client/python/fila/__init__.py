@@ -11,8 +11,8 @@
 
 from fila._worker import Worker, worker
 from fila.client import Client
-from fila.errors import (BatchFailed, Conflict, Denied, Error, Invalid, NotDone, NotFound, Refused, SetNotOpen,
-                         TaskFailed, Unavailable, UpgradeNeeded, WorkerStuck)
+from fila.errors import (BatchFailed, Conflict, Denied, Error, Invalid, LeaseLost, NotDone, NotFound, Refused,
+                         SetNotOpen, TaskFailed, Unavailable, UpgradeNeeded, WorkerStuck)
 from fila.hooks import Enqueue, Hook
 from fila.queues import Queue, QueueSettings, Rate
 from fila.schedules import Schedule
@@ -21,6 +21,6 @@ from fila.status import Progress, TaskStatus
 from fila.tasks import Done, FinishedSet, Later, NewTask, Receipt, Reject, Result, Retry, Task
 
 __all__ = ["BatchFailed", "Client", "Conflict", "Denied", "Done", "Enqueue", "Error", "FinishedSet", "Hook", "Invalid",
-           "Later", "NewTask", "NotDone", "NotFound", "Progress", "Queue", "QueueSettings", "Rate", "Receipt",
-           "Refused", "Reject", "Result", "Retry", "Schedule", "SetNotOpen", "Task", "TaskFailed", "TaskSet",
+           "Later", "LeaseLost", "NewTask", "NotDone", "NotFound", "Progress", "Queue", "QueueSettings", "Rate",
+           "Receipt", "Refused", "Reject", "Result", "Retry", "Schedule", "SetNotOpen", "Task", "TaskFailed", "TaskSet",
            "TaskStatus", "Unavailable", "UpgradeNeeded", "Worker", "WorkerStuck", "worker"]

@@ -29,9 +29,18 @@ def encode(value: object, name: str = "payload") -> bytes:
         return b""
     if isinstance(value, (bytes, bytearray, memoryview)):
         return bytes(value)
+    return _encode(value, name, as_text=isinstance(value, str))
+
+
+def encode_json(value: object, name: str) -> bytes:
+    """A str too is JSON, so that it comes back as one."""
+    return _encode(value, name, as_text=False)
+
+
+def _encode(value: Any, name: str, *, as_text: bool) -> bytes:
     try:
-        if isinstance(value, str):
-            return value.encode()
+        if as_text:
+            return str.encode(value)
         try:
             return _JSON.encode(value).encode()
         except TypeError:  # perhaps because of a key, which json does not pass to _simpler

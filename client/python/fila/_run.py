@@ -14,7 +14,7 @@ import signal
 import threading
 from typing import Any, Awaitable, Callable, Dict, Iterable, List, Optional, Sequence, Set, Tuple
 
-from fila import _arguments, _calls, _clock, _databases, _hooked, _policy, _signals
+from fila import _arguments, _calls, _checkpoints, _clock, _databases, _hooked, _policy, _signals
 from fila._handlers import UNBEGUN, Attempt, Handlers, Starts, forget_traceback, keeps_place
 from fila._ids import new_id
 from fila._progress import Reporter
@@ -181,6 +181,7 @@ class _Shift:
         self._held: Dict[Task, float] = {}  # with when to extend their leases
         self._settler = Settler(carry_out, calls, worker.queue, self._held, self._acks_can_wait)
         self._running: Dict[Task, Attempt] = {}
+        self._checkpoints = _checkpoints.Checkpoints(self._extend_with_checkpoint, self._interrupt)
         self._holding_groups: Set[Task] = set()  # no task is taken or begun until their snoozes are answered
         self._jobs: Set["asyncio.Future[None]"] = set()  # one per task, until it is settled
 
@@ -235,6 +236,8 @@ class _Shift:
     def stop(self, grace: float) -> None:
         self._stopping = self._settler.stopping = True
         self._grace_ends = min(self._grace_ends, _clock.now() + grace)
+        for task in self._running:
+            task.stopping = True
         self.handlers.stop()
         self._changed.set()
 
@@ -353,6 +356,7 @@ class _Shift:
             if _clock.now() >= min(task.leased_until, task.time_limit_at):
                 unbegun.append(task)  # after an outage, the cluster may still keep its lease
                 continue
+            vars(task)["_save"] = self._checkpoints.save
             try:
                 self._running[task] = self.handlers.begin(task, starts)
             except WorkerStuck as error:
@@ -395,6 +399,8 @@ class _Shift:
         self._begin(_clock.now())
         self._changed.set()
         try:
+            if error is not None and not attempt.interrupted and not self._hurried:
+                await self._checkpoints.finish(task)
             if not attempt.interrupted:
                 await self._settler.settle(task, self._settlement(task, value, error))
             if task._epilogue:
@@ -466,6 +472,10 @@ class _Shift:
             if attempt.overdue == ticks and attempt.coroutine and not attempt.interrupted and not self._hurried:
                 log.warning("the lease of task %s has run out; another worker may get it", task.id)
                 attempt.coroutine.cancel()
+
+    def _extend_with_checkpoint(self, task: Task, checkpoint: bytes) -> Awaitable[Any]:
+        request = _checkpoints.request_for(task, checkpoint, self.lease)
+        return self._carry_out(self._calls.call(request, timeout=CALL_SECONDS))
 
     async def _extend(self, tasks: Iterable[Task], lease: Callable[[Task], queue_pb2.LeaseRef] = lease_of) -> bool:
         """Returns whether all calls were answered. Tasks whose leases have ended are not extended again."""

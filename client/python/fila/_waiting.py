@@ -9,6 +9,7 @@ import math
 import sys
 from typing import Any, Optional, Sequence
 
+from fila import _checkpoints
 from fila._contexts import own_context
 from fila._handlers import call_epilogue
 from fila._worker import Settlement, Worker, after_failure, after_success, task_of
@@ -46,6 +47,10 @@ def _run_next(client: Client, worker: Worker) -> bool:
 
 
 def _run(client: Client, worker: Worker, task: Task) -> None:
+    def save(_: Task, checkpoint: bytes) -> None:
+        _checkpoints.check(task, client.call(_checkpoints.request_for(task, checkpoint, LEASE_SECONDS)))
+
+    vars(task)["_save"] = save
     try:
         value = worker.handler(task)
         settlement = after_success(task, _awaited(value) if inspect.isawaitable(value) else value)

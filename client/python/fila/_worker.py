@@ -18,7 +18,7 @@ from fila._encoding import encode
 from fila._policy import USUAL_LEASE
 from fila._reasons import KEPT_BYTES, chosen_reason, cut, text_of, with_traceback
 from fila._stack_traces import stack_trace_of
-from fila.tasks import Done, Later, Reject, Retry, Seconds, Task, duration, new_task
+from fila.tasks import Done, Later, Reject, Retry, Seconds, Task, checkpoint_in, duration, new_task
 from fila.v1 import queue_pb2
 
 RESULT_BYTES = 64 << 10
@@ -123,6 +123,8 @@ def task_of(task: queue_pb2.LeasedTask, leased_until: float) -> Task:
                   deferred=task.deferred, snoozes=task.snoozes, group=task.group, priority=task.priority,
                   enqueued_at=datetime.fromtimestamp(task.enqueue_time.ToMicroseconds() / 1e6, timezone.utc))
     leased.last_attempt = task.last_attempt
+    if task.checkpoint:
+        leased.checkpoint = checkpoint_in(task.checkpoint)
     if task.HasField("time_limit"):
         leased.time_limit = limit = task.time_limit.ToMicroseconds() / 1e6
         leased.time_limit_at = _clock.now() + limit  # so the cluster ends the attempt first

@@ -114,6 +114,10 @@ class NotDone(Error):
     """The task or set has not ended in time. It goes on."""
 
 
+class LeaseLost(Error):
+    """From Task.save_checkpoint: this attempt is over, and another worker may have the task."""
+
+
 class WorkerStuck(Error):
     """From run(): so many handlers hang that the worker can't work any more. Only a new process helps, so this one
     exits 5 s later if the program has not ended by then."""

@@ -5,17 +5,18 @@ from __future__ import annotations
 import json
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
-from typing import Any, Callable, Container, Dict, Mapping, Optional, Sequence, Tuple, Union
+from typing import Any, Awaitable, Callable, Container, Dict, Generator, Mapping, Optional, Sequence, Tuple, Union
 from uuid import UUID
 
 from google.protobuf import duration_pb2, timestamp_pb2
 
 from fila import _arguments, _clock
-from fila._encoding import NoPayload, encode as encode
+from fila._encoding import NoPayload, encode as encode, encode_json
 from fila.v1 import queue_pb2
 
 Seconds = Union[float, timedelta]
 Label = Union[str, int, UUID]
+_CHECKPOINT_BYTES = 4 << 10
 
 
 def duration(seconds: Seconds) -> duration_pb2.Duration:
@@ -183,6 +184,8 @@ class Task(_Body):
     priority: int = 0  # as enqueued; 0 from a node older than 0.4.0
     enqueued_at: Optional[datetime] = None  # when it was added, by the nodes' clocks
     last_attempt: bool = False  # if it fails, the task becomes a dead letter; never true with nodes older than 0.5.0
+    checkpoint: Any = field(default=None, repr=False)  # what save_checkpoint last got, in this delivery or an earlier one
+    stopping: bool = field(default=False, repr=False)  # the worker has begun to stop; `raise Later(0)` hands the task back
     _warned: bool = field(default=False, init=False, repr=False)  # the handler has seen that the lease is lost
     _progress: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)  # the last report
     _progress_sent: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)
@@ -193,7 +196,7 @@ class Task(_Body):
     _epilogue_only_logs: bool = field(default=False, init=False, repr=False)  # so it needs no slot of the worker
 
     def __getstate__(self) -> Dict[str, Any]:
-        return {**vars(self), "_epilogue": None}
+        return {**vars(self), "_epilogue": None, "_save": None}
 
     @property
     def lease_lost(self) -> bool:
@@ -225,6 +228,34 @@ class Task(_Body):
         except Exception:
             note = ""
         self._progress = _count(done), _count(total), note
+
+    def save_checkpoint(self, value: object) -> Awaitable[None]:
+        """Saves where the next delivery should go on: anything JSON, up to 4 KiB; None removes it. Returns when a majority
+        of the nodes has it. In an `async def`, await it. While no node answers, it tries for as long as the lease lasts.
+        Raises Invalid if it is too large, LeaseLost, Unavailable, or UpgradeNeeded if a node is older than 0.6.0."""
+        encoded = b"" if value is None else encode_json(value, "the checkpoint")
+        if len(encoded) > _CHECKPOINT_BYTES:
+            raise _arguments.invalid("the checkpoint", f"has {len(encoded)} bytes; the limit is {_CHECKPOINT_BYTES}",
+                                     "CHECKPOINT_TOO_LARGE")
+        save = vars(self).get("_save")  # no field, because dataclasses.asdict would copy the whole worker
+        if save is None and self.lease_token:
+            raise RuntimeError("a copy of a task can't save a checkpoint; use the one that the handler has got")
+        saving = save(self, encoded) if save else None
+        self.checkpoint = checkpoint_in(encoded)
+        return saving or _Saved()
+
+
+class _Saved:
+    def __await__(self) -> Generator[Any, None, None]:
+        yield from ()
+
+
+def checkpoint_in(saved: bytes) -> Any:
+    """Another client may have saved something that is not JSON. That stays bytes."""
+    try:
+        return json.loads(saved) if saved else None
+    except (ValueError, RecursionError):
+        return saved
 
 
 def _count(value: Any) -> int:

@@ -1,7 +1,8 @@
 // One call of a handler, and what its end means for the task.
 
-import type {Logger} from "./calls.js";
-import {mistakes, Reject, Retry, Snooze, Task} from "./delivery.js";
+import type {Calls, Logger} from "./calls.js";
+import {checkpointOf, Checkpoints, encodeCheckpoint} from "./checkpoints.js";
+import {mistakes, Reject, ResumableTask, Retry, Snooze, Task} from "./delivery.js";
 import {Content, contentField, contentIn, decode, durationOf, encode, Format, forPeople} from "./encoding.js";
 import {Leased, Nack, NEXT_REFUSED, Outcome, Report} from "./keeper_messages.js";
 import type {Complain} from "./options.js";
@@ -20,13 +21,15 @@ const REPORT_INTERVAL = 100;
 export interface Surroundings {
   queue: string;
   format: Format;
+  calls: Calls;
+  stopping: AbortSignal;
   logger: Logger;
   complain: Complain;
   backoff?(attempt: number, error: unknown): number;
   report(token: string, progress: Report): void;
 }
 
-export class Attempt implements Task {
+export class Attempt implements ResumableTask {
   readonly queue: string;
   readonly id: string;
   readonly payload: Content;
@@ -40,12 +43,14 @@ export class Attempt implements Task {
   readonly traceparent: string;
   readonly tracestate: string;
   data: unknown;
+  checkpoint: unknown;
   // Truly private, because people log their tasks.
   readonly #leased: Leased;
   readonly #around: Surroundings;
   readonly #next: NewTask[] = [];
   #result?: Record<string, string>;
   #controller?: AbortController;
+  #checkpoints?: Checkpoints;
   #report?: Report;
   #reportedAt = -Infinity;
   #reporter?: Timer;
@@ -55,6 +60,7 @@ export class Attempt implements Task {
     [this.#leased, this.#around] = [leased, around];
     this.queue = around.queue;
     this.payload = contentIn(leased.payload_text, leased.payload);
+    this.checkpoint = checkpointOf(leased);
     ({task_id: this.id, headers: this.headers, attempt: this.attempt, last_attempt: this.lastAttempt = false} = leased);
     ({snoozes: this.snoozes = 0, priority: this.priority = 0, group: this.group = "", set: this.set = ""} = leased);
     ({traceparent: this.traceparent = "", tracestate: this.tracestate = ""} = leased);
@@ -77,7 +83,26 @@ export class Attempt implements Task {
     return (this.#controller ??= new AbortController()).signal;
   }
 
-  // Handlers can take these two out of their task.
+  get stopping(): boolean {
+    return this.#around.stopping.aborted;
+  }
+
+  get stoppingSignal(): AbortSignal {
+    return this.#around.stopping;
+  }
+
+  /** Checkpoints that the handler has not awaited. A nack would end their lease. */
+  get saving(): Promise<void> | undefined {
+    return this.#checkpoints?.ended;
+  }
+
+  // Handlers can take these three out of their task.
+  readonly saveCheckpoint = (value: unknown): Promise<void> => {
+    const text = encodeCheckpoint(value);
+    this.checkpoint = checkpointOf({checkpoint_text: text});
+    return (this.#checkpoints ??= new Checkpoints(this.#around.calls, this.queue, this.#leased, this.signal)).save(text);
+  };
+
   readonly progress = (done: number | bigint, total: number | bigint = 0, note = "", ...more: unknown[]): void => {
     try {
       this.#report = {done: stepsOf(done), total: stepsOf(total), note: forPeople(String(note ?? ""), NOTE_MOST)};

@@ -46,6 +46,23 @@ export interface Task<Data = unknown> {
   addNext(...tasks: NewTask[]): void;
 }
 
+/** What a worker's handler really gets. Task lacks these members, so that tests can make one without them. */
+export interface ResumableTask<Data = unknown> extends Task<Data> {
+  /** What saveCheckpoint() last got, in this delivery or an earlier one. Undefined if there is none. */
+  readonly checkpoint: unknown;
+  /**
+   * Saves where the next delivery should go on: anything JSON, up to 4 KiB; undefined removes it. Resolves when a majority of
+   * the nodes has it; while none answers, it tries for as long as the lease lasts. Its errors have the reasons
+   * CHECKPOINT_TOO_LARGE, LEASE_LOST, and UPGRADE_NEEDED while a node is older than 0.6.0.
+   */
+  saveCheckpoint(value: unknown): Promise<void>;
+  /** The worker has begun to stop. The handler can finish, or hand the task back with `throw new Snooze(0)`, which uses no attempt. */
+  readonly stopping: boolean;
+  /** Aborts at that moment. */
+  readonly stoppingSignal: AbortSignal;
+}
+
+export type ResumableHandler<Data, Result> = (task: ResumableTask<Data>) => Result | Promise<Result>;
 export type Handler<Data, Result> = (task: Task<Data>) => Result | Promise<Result>;
 
 /** Thrown by a handler to try the task again after so many milliseconds, instead of after the backoff. */

@@ -1,6 +1,6 @@
 // The entry for Node: a client that also runs workers.
 
-import type {Handler} from "./delivery.js";
+import type {ResumableHandler} from "./delivery.js";
 import type {Connection} from "./keeper_messages.js";
 import {NodeTransport} from "./node_transport.js";
 import {CHECKED_LATER, FLAG, limitArguments} from "./options.js";
@@ -10,7 +10,7 @@ import {urlsOf} from "./transport.js";
 import {Worker, WorkerOptions} from "./worker.js";
 
 export * from "./common.js";
-export type {Handler, Task} from "./delivery.js";
+export type {Handler, ResumableHandler, ResumableTask, Task} from "./delivery.js";
 export {Reject, Retry, Snooze} from "./delivery.js";
 export type {Worker, WorkerOptions} from "./worker.js";
 export {WorkerStuck} from "./worker.js";
@@ -66,9 +66,9 @@ limitArguments(Client.prototype, {queue: 2, close: 0}, (client) => client.calls)
 
 export class Queue<Data = unknown, Result = unknown> extends PlainQueue<Data, Result> {
   /** Starts a worker, which runs until it is stopped. The handler's return value is the task's result. */
-  work(handler: Handler<Data, Result>, options: WorkerOptions = {}): Worker {
+  work(handler: ResumableHandler<Data, Result>, options: WorkerOptions = {}): Worker {
     const client = this.client as Client;
-    return new Worker(client, this, handler as Handler<unknown, unknown>, options);
+    return new Worker(client, this, handler as ResumableHandler<unknown, unknown>, options);
   }
 }
 limitArguments(Queue.prototype, {work: 2}, (queue) => queue["client"].calls);

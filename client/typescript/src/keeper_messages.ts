@@ -37,6 +37,8 @@ export interface Leased {
   no_reserve?: boolean;
   last_attempt?: boolean;
   lease_duration?: string;
+  checkpoint?: string;
+  checkpoint_text?: string;
 }
 
 /** The tasks of one dequeue. */

@@ -1,11 +1,12 @@
 // Runs a queue's handlers on the event loop. Its keeper makes the calls (keeper_messages.ts).
 
 import {AsyncResource} from "node:async_hooks";
+import {setMaxListeners} from "node:events";
 
 import {Attempt, Surroundings} from "./attempt.js";
 import type {Calls} from "./calls.js";
 import {closed} from "./cluster.js";
-import type {Handler} from "./delivery.js";
+import type {ResumableHandler} from "./delivery.js";
 import {Format, millisecondsIn} from "./encoding.js";
 import {FilaError, shareAmongCopies} from "./errors.js";
 import {around, aroundEnqueue, Hook} from "./hooks.js";
@@ -84,6 +85,7 @@ export class Worker {
   private readonly running = new Map<string, Running>();  // by lease token; each holds a place
   private readonly timers: {reserve?: Timer; grace?: Timer} = {};
   private readonly context = new AsyncResource("FilaWorker");  // of the call of work()
+  private readonly stopping = new AbortController();
   private readonly onAbort = () => this.beginToStop();
   private phase: "working" | "stopping" | "closing" = "working";
   /** The dequeue that is under way. The tasks of an outdated one would overtake a reserve that has gone back. */
@@ -99,14 +101,18 @@ export class Worker {
 
   /** @internal */
   constructor(private readonly client: Owner, {name, format}: {name: string; format: Format},
-              private readonly handler: Handler<unknown, unknown>, private readonly options: WorkerOptions) {
+              private readonly handler: ResumableHandler<unknown, unknown>, private readonly options: WorkerOptions) {
     if (typeof handler !== "function" || /Generator/.test(handler.constructor.name)) throw new TypeError("the handler must be a function, and no generator");
     this.options = checked("a worker", options, OPTIONS, client.calls.complain, "refuse");
     if (client.isClosed) throw closed();
     const {concurrency = 1, lease, prefetch, stuck = 30_000, backoff, signal} = this.options;
     [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(prefetch, concurrency)];
     const {logger, complain, timeout} = client.calls;
-    this.surroundings = {queue: name, format, logger, complain, backoff, report: (token, progress) => this.send({kind: "progress", token, progress})};
+    setMaxListeners(0, this.stopping.signal);  // each handler can listen
+    this.surroundings = {
+      queue: name, format, calls: client.calls, stopping: this.stopping.signal, logger, complain, backoff,
+      report: (token, progress) => this.send({kind: "progress", token, progress}),
+    };
     this.done = new Promise((resolve, reject) => this.end = () => {
       client.workers.delete(this);
       atWork.delete(this);
@@ -146,6 +152,7 @@ export class Worker {
     if (this.phase !== "working") return;
     this.phase = "stopping";
     this.send({kind: "stop"});
+    this.stopping.abort(new Error("the worker is stopping"));
     const grace = this.options.grace ?? Infinity;
     this.graceEnds = now() + grace;
     if (grace < Infinity) this.timers.grace = after(grace, () => this.hurry());
@@ -273,7 +280,10 @@ export class Worker {
     if (limit && limit < 2 ** 31) running.timer = after(since + limit - now(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
     this.handle(attempt).then(
       (value) => this.finish(running, () => attempt.succeeded(value)),
-      (error) => this.finish(running, () => running.state === "hurried" ? attempt.returned({reason: "the worker was stopped"}) : attempt.failed(error)));
+      async (error) => {
+        if (attempt.saving) await attempt.saving;
+        this.finish(running, () => running.state === "hurried" ? attempt.returned({reason: "the worker was stopped"}) : attempt.failed(error));
+      });
   }
 
   private async handle(attempt: Attempt): Promise<unknown> {

@@ -80,6 +80,7 @@ bool WorkFor(std::chrono::milliseconds duration, const std::stop_token& stop) {
 struct Attempt {
   const v1::LeasedTask& task;
   const std::stop_token& stop;
+  const fila::client::Attempt& given;
   Worker& worker;
   const std::string& next_queue;
 
@@ -103,12 +104,29 @@ struct Attempt {
     return Hang();
   }
 
+  Verdict Steps(const std::string& end, const std::string& when) const {
+    if (task.checkpoint() == "3") return Verdict::Done("3");
+    if (when == "late") {
+      WorkFor(std::chrono::hours(1), given.stopping_token());
+      Log(absl::StrCat("stopping ", task.task_id()));
+    }
+    const std::string next = absl::StrCat(std::stoi("0" + task.checkpoint()) + 1);
+    if (const absl::Status saved = given.SaveCheckpoint(next); !saved.ok()) return Verdict::Retry(saved.ToString());
+    Log(absl::StrCat("saves ", task.task_id(), " ", next));
+    while (end == "stop" && !given.worker_stopping()) WorkFor(std::chrono::milliseconds(50), stop);
+    return end == "fail" ? Verdict::Retry("failed") : Verdict::Snooze(absl::ZeroDuration());
+  }
+
   Verdict Do(absl::string_view payload) const {
     if (absl::ConsumePrefix(&payload, "progress ")) Report(3, 10, "last words");
     std::vector<std::string> words = absl::StrSplit(payload, ' ');
     words.resize(4);
     const std::string& verb = words[0];
     if (verb == "echo") return {.result = words[1]};
+    if (verb == "steps") return Steps(words[1], words[2]);
+    if (verb == "oversize" && given.SaveCheckpoint("1").ok()) {
+      return Verdict::Retry(given.SaveCheckpoint(std::string(4097, 'x')).ToString());
+    }
     if (verb == "fail") return {.kind = Verdict::Kind::kNack};
     if (verb == "crash") throw std::runtime_error("crashed");
     if (verb == "report") return ReportAndHang();
@@ -165,9 +183,9 @@ sigset_t Sigterm() {
 [[noreturn]] void Work(Client& client, const WorkerOptions& options, const std::string& next_queue) {
   std::promise<Worker*> started;
   const auto handle = [&, self = started.get_future().share()](const v1::LeasedTask& task,
-                                                               const std::stop_token& stop) {
+                                                               const fila::client::Attempt& given) {
     Log(absl::StrCat("begins ", task.task_id(), " ", task.attempt()));
-    return Attempt{task, stop, *self.get(), next_queue}.Do(task.payload());
+    return Attempt{task, given.stop_token(), given, *self.get(), next_queue}.Do(task.payload());
   };
   Worker worker(client, options, handle, nullptr);
   started.set_value(&worker);

@@ -41,6 +41,28 @@ func enqueueLines(client *fila.Client, queue string, task fila.Task) {
 	}
 }
 
+func steps(ctx context.Context, task *fila.Delivery, end, when string) ([]byte, error) {
+	step := number(cmp.Or(string(task.Checkpoint), "0"))
+	if step == 3 {
+		return task.Checkpoint, nil
+	}
+	if when == "late" {
+		<-task.Stopping
+		log.Println("stopping", task.ID)
+	}
+	if err := task.SaveCheckpoint(ctx, fmt.Append(nil, step+1)); err != nil {
+		return nil, err
+	}
+	log.Println("saves", task.ID, step+1)
+	switch end {
+	case "fail":
+		return nil, errors.New("failed")
+	case "stop":
+		<-task.Stopping
+	}
+	return nil, fila.Snooze(0, "")
+}
+
 func handler(nextQueue string) fila.Handler {
 	return func(ctx context.Context, task *fila.Delivery) ([]byte, error) {
 		log.Println("begins", task.ID, task.Attempt)
@@ -50,6 +72,10 @@ func handler(nextQueue string) fila.Handler {
 			words = words[1:]
 		}
 		switch words[0] {
+		case "steps":
+			return steps(ctx, task, words[1], words[2])
+		case "oversize":
+			return nil, errors.Join(task.SaveCheckpoint(ctx, []byte("1")), task.SaveCheckpoint(ctx, make([]byte, 4097)))
 		case "stuck":
 			select {}
 		case "crash":

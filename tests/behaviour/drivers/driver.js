@@ -44,6 +44,19 @@ function fail(error) {
   throw error;
 }
 
+async function steps(task, end, when) {
+  const untilStopping = () => task.stopping || once(task.stoppingSignal, "abort");
+  if (task.checkpoint === 3) return "3";
+  if (when === "late") {
+    await untilStopping();
+    console.error("stopping", task.id);
+  }
+  await task.saveCheckpoint((task.checkpoint || 0) + 1);
+  console.error("saves", task.id, String(task.checkpoint));
+  if (end === "stop") await untilStopping();
+  throw end === "fail" ? new Error("failed") : new Snooze(0);
+}
+
 function actionsOf(task, nextQueue) {
   const addNext = (count, make) => task.addNext(...Array.from({length: Number(count)}, make));
   return {
@@ -61,6 +74,14 @@ function actionsOf(task, nextQueue) {
     then: (count, bytes, id) => addNext(count, () => queueOf(nextQueue).task("x".repeat(bytes), {id})),
     spawn: (count, set) => addNext(count, () => queue.task("echo", {set: set || task.set})),
     counts: () => Object.values(task.finishedSet).join(" "),
+    steps: (end, when) => steps(task, end, when),
+    oversize: () => task.saveCheckpoint(1).then(() => task.saveCheckpoint("x".repeat(4095))),
+    async hasty() {
+      for (let step = 0; step < 999; step++) task.saveCheckpoint(step);
+      await null;  // so that the last one has to wait for a call
+      task.saveCheckpoint(999);
+      throw new Snooze(3600000);
+    },
     async report() {
       for (let done = 1; !task.signal.aborted; done++) {
         task.progress(done, 1000000, "€".repeat(1000));

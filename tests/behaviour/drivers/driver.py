@@ -85,8 +85,44 @@ def outcome(task):
     return object() if verb == "unencodable" else first
 
 
+async def until_stopping(task):
+    while not task.stopping:
+        await asyncio.sleep(0.05)
+
+
+async def resume(task):
+    """Only a handler on the event loop awaits its checkpoints."""
+    async def save(value):
+        saving = task.save_checkpoint(value)
+        if STYLE == "asyncio":
+            await saving
+
+    verb, end, when, *_ = task.text.split() + [""] * 2
+    if verb == "oversize":
+        await save(1)
+        return await save("x" * 4095)
+    if verb == "hasty":
+        for number in range(1000):
+            if number == 999:
+                await asyncio.sleep(0)  # so that the last one has to wait for a call
+            task.save_checkpoint(number)
+        raise fila.Later(3600)
+    if task.checkpoint == 3:
+        return "3"
+    if when == "late":
+        await until_stopping(task)
+        log(f"stopping {task.id}")
+    await save((task.checkpoint or 0) + 1)
+    log(f"saves {task.id} {task.checkpoint}")
+    if end == "stop":
+        await until_stopping(task)
+    raise RuntimeError("failed") if end == "fail" else fila.Later(0)
+
+
 def handle_on_thread(task):
     end = time.monotonic() + begin(task)
+    if task.text.startswith(("steps", "oversize")):
+        return asyncio.run(resume(task))
     while payload_of(task) == "stuck":
         time.sleep(3600)
     while time.monotonic() < end:
@@ -99,6 +135,8 @@ def handle_on_thread(task):
 
 async def handle_in_loop(task):
     seconds = begin(task)
+    if task.text.startswith(("steps", "oversize", "hasty")):
+        return await resume(task)
     while payload_of(task) == "stuck":
         with contextlib.suppress(asyncio.CancelledError):
             await asyncio.sleep(3600)

@@ -16,7 +16,20 @@ report() {
 snooze() {
   if [ "$FILA_SNOOZES" -lt "$second" ]; then echo "$1: too early" >"$FILA_SNOOZE"; else printf %s "$FILA_SNOOZES"; fi
 }
+until_stopping() { until [ -s "$FILA_STOPPING" ]; do sleep 0.05; done; }
+steps() {
+  step=$(cat "$FILA_CHECKPOINT")
+  [ "$step" != 3 ] || exec printf 3
+  [ "$second" != late ] || { until_stopping && echo "stopping $FILA_TASK_ID" >&2; }
+  echo $((step + 1)) >"$FILA_CHECKPOINT"
+  echo "saves $FILA_TASK_ID $((step + 1))" >&2
+  [ "$first" != fail ] || exit 1
+  [ "$first" != stop ] || until_stopping
+  echo 0 >"$FILA_SNOOZE"
+}
 case $verb in
+  steps) steps ;;
+  oversize) echo 1 >"$FILA_CHECKPOINT" && letters 4097 >"$FILA_CHECKPOINT" && echo 0 >"$FILA_SNOOZE" ;;
   echo) printf %s "$first" ;;
   sleep) sleep "$first" ;;
   hang) ! hangs || exec sleep 600 ;;

@@ -21,7 +21,8 @@
 
 namespace fila::client {
 
-inline constexpr size_t kResultBytesMax = size_t{64} << 10;  // of one task (queue.proto)
+inline constexpr size_t kResultBytesMax = size_t{64} << 10;     // of one task (queue.proto)
+inline constexpr size_t kCheckpointBytesMax = size_t{4} << 10;  // the same
 
 // Whether a failed call may have taken effect. False for success, and for failures that did nothing.
 bool OutcomeUnknown(const absl::Status& status);

@@ -77,6 +77,9 @@ class Worker {
   // For handlers: says how far `task` is, for GetTask to show. Returns at once, so call it as often as you like. The
   // newest report travels with an extension of the lease, about once a second at most, and with a nack.
   void ReportProgress(const v1::LeasedTask& task, v1::Progress progress);
+  // For handlers without an Attempt, which documents both.
+  absl::Status SaveCheckpoint(const v1::LeasedTask& task, std::string checkpoint);
+  std::stop_token stopping_token() const;
 
   // Takes no tasks until Resume, and returns those that no handler has started. Running handlers go on. Both return at
   // once, and can be repeated; handlers can call them too. Resume does not undo Stop.

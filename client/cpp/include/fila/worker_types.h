@@ -104,8 +104,9 @@ class Attempt {
  public:
   // For your tests: one that never asks to stop, or one that you control.
   Attempt() = default;
-  Attempt(std::stop_token stop, std::function<void(v1::Progress)> report)
-      : stop_(std::move(stop)), report_(std::move(report)) {}
+  Attempt(std::stop_token stop, std::function<void(v1::Progress)> report, std::stop_token stopping = {},
+          std::function<absl::Status(std::string)> save = nullptr)
+      : stop_(std::move(stop)), report_(std::move(report)), stopping_(std::move(stopping)), save_(std::move(save)) {}
 
   // Whether the handler should return: the time limit has passed, the task was cancelled or released, the lease was
   // lost, or the worker's grace period has ended. Its verdict no longer counts then.
@@ -121,9 +122,23 @@ class Attempt {
     if (report_ != nullptr) report_(std::move(progress));
   }
 
+  // Whether the worker has begun to stop. The handler can finish, or hand its task back with
+  // Verdict::Snooze(absl::ZeroDuration()), which uses no attempt.
+  bool worker_stopping() const { return stopping_.stop_requested(); }
+  const std::stop_token& stopping_token() const { return stopping_; }
+
+  // Saves where the task's next delivery should go on, as LeasedTask::checkpoint. Returns when a majority of the nodes
+  // has it; while none answers, it tries for as long as the lease lasts. INVALID_ARGUMENT: it has more than
+  // kCheckpointBytesMax. ABORTED: the lease has ended. FAILED_PRECONDITION: a node is older than 0.6.0.
+  absl::Status SaveCheckpoint(std::string checkpoint) const {
+    return save_ == nullptr ? absl::OkStatus() : save_(std::move(checkpoint));
+  }
+
  private:
   std::stop_token stop_;
   std::function<void(v1::Progress)> report_;
+  std::stop_token stopping_;
+  std::function<absl::Status(std::string)> save_;
 };
 
 // Why a handler was asked to stop.

@@ -1,5 +1,5 @@
-import type { Logger } from "./calls.js";
-import { Task } from "./delivery.js";
+import type { Calls, Logger } from "./calls.js";
+import { ResumableTask, Task } from "./delivery.js";
 import { Content, Format } from "./encoding.js";
 import { Leased, Nack, Outcome, Report } from "./keeper_messages.js";
 import type { Complain } from "./options.js";
@@ -7,12 +7,14 @@ import { NewTask } from "./tasks.js";
 export interface Surroundings {
     queue: string;
     format: Format;
+    calls: Calls;
+    stopping: AbortSignal;
     logger: Logger;
     complain: Complain;
     backoff?(attempt: number, error: unknown): number;
     report(token: string, progress: Report): void;
 }
-export declare class Attempt implements Task {
+export declare class Attempt implements ResumableTask {
     #private;
     readonly queue: string;
     readonly id: string;
@@ -27,11 +29,17 @@ export declare class Attempt implements Task {
     readonly traceparent: string;
     readonly tracestate: string;
     data: unknown;
+    checkpoint: unknown;
     constructor(leased: Leased, around: Surroundings);
     get leaseToken(): bigint;
     get enqueuedAt(): Date;
     get finishedSet(): Task["finishedSet"];
     get signal(): AbortSignal;
+    get stopping(): boolean;
+    get stoppingSignal(): AbortSignal;
+    /** Checkpoints that the handler has not awaited. A nack would end their lease. */
+    get saving(): Promise<void> | undefined;
+    readonly saveCheckpoint: (value: unknown) => Promise<void>;
     readonly progress: (done: number | bigint, total?: number | bigint, note?: string, ...more: unknown[]) => void;
     readonly addNext: (...tasks: NewTask[]) => void;
     /** Call this before the handler. */

@@ -2,6 +2,7 @@
 // One call of a handler, and what its end means for the task.
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.Attempt = void 0;
+const checkpoints_js_1 = require("./checkpoints.js");
 const delivery_js_1 = require("./delivery.js");
 const encoding_js_1 = require("./encoding.js");
 const keeper_messages_js_1 = require("./keeper_messages.js");
@@ -20,7 +21,12 @@ class Attempt {
         this.#next = [];
         this.#reportedAt = -Infinity;
         this.#isOver = false;
-        // Handlers can take these two out of their task.
+        // Handlers can take these three out of their task.
+        this.saveCheckpoint = (value) => {
+            const text = (0, checkpoints_js_1.encodeCheckpoint)(value);
+            this.checkpoint = (0, checkpoints_js_1.checkpointOf)({ checkpoint_text: text });
+            return (this.#checkpoints ??= new checkpoints_js_1.Checkpoints(this.#around.calls, this.queue, this.#leased, this.signal)).save(text);
+        };
         this.progress = (done, total = 0, note = "", ...more) => {
             try {
                 this.#report = { done: stepsOf(done), total: stepsOf(total), note: (0, encoding_js_1.forPeople)(String(note ?? ""), NOTE_MOST) };
@@ -50,6 +56,7 @@ class Attempt {
         [this.#leased, this.#around] = [leased, around];
         this.queue = around.queue;
         this.payload = (0, encoding_js_1.contentIn)(leased.payload_text, leased.payload);
+        this.checkpoint = (0, checkpoints_js_1.checkpointOf)(leased);
         ({ task_id: this.id, headers: this.headers, attempt: this.attempt, last_attempt: this.lastAttempt = false } = leased);
         ({ snoozes: this.snoozes = 0, priority: this.priority = 0, group: this.group = "", set: this.set = "" } = leased);
         ({ traceparent: this.traceparent = "", tracestate: this.tracestate = "" } = leased);
@@ -60,6 +67,7 @@ class Attempt {
     #next;
     #result;
     #controller;
+    #checkpoints;
     #report;
     #reportedAt;
     #reporter;
@@ -76,6 +84,16 @@ class Attempt {
     }
     get signal() {
         return (this.#controller ??= new AbortController()).signal;
+    }
+    get stopping() {
+        return this.#around.stopping.aborted;
+    }
+    get stoppingSignal() {
+        return this.#around.stopping;
+    }
+    /** Checkpoints that the handler has not awaited. A nack would end their lease. */
+    get saving() {
+        return this.#checkpoints?.ended;
     }
     /** Call this before the handler. */
     readPayload() {

@@ -1,9 +1,9 @@
-import type { Handler } from "./delivery.js";
+import type { ResumableHandler } from "./delivery.js";
 import { Producer, ProducerOptions } from "./producer.js";
 import { Queue as PlainQueue, QueueOptions } from "./queue.js";
 import { Worker, WorkerOptions } from "./worker.js";
 export * from "./common.js";
-export type { Handler, Task } from "./delivery.js";
+export type { Handler, ResumableHandler, ResumableTask, Task } from "./delivery.js";
 export { Reject, Retry, Snooze } from "./delivery.js";
 export type { Worker, WorkerOptions } from "./worker.js";
 export { WorkerStuck } from "./worker.js";
@@ -29,5 +29,5 @@ export declare class Client extends Producer {
 }
 export declare class Queue<Data = unknown, Result = unknown> extends PlainQueue<Data, Result> {
     /** Starts a worker, which runs until it is stopped. The handler's return value is the task's result. */
-    work(handler: Handler<Data, Result>, options?: WorkerOptions): Worker;
+    work(handler: ResumableHandler<Data, Result>, options?: WorkerOptions): Worker;
 }

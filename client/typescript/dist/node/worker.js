@@ -3,6 +3,7 @@
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.Worker = exports.WorkerStuck = void 0;
 const node_async_hooks_1 = require("node:async_hooks");
+const node_events_1 = require("node:events");
 const attempt_js_1 = require("./attempt.js");
 const cluster_js_1 = require("./cluster.js");
 const encoding_js_1 = require("./encoding.js");
@@ -41,6 +42,7 @@ class Worker {
         this.running = new Map(); // by lease token; each holds a place
         this.timers = {};
         this.context = new node_async_hooks_1.AsyncResource("FilaWorker"); // of the call of work()
+        this.stopping = new AbortController();
         this.onAbort = () => this.beginToStop();
         this.phase = "working";
         /** A task came for a free slot, and none has begun since. */
@@ -58,7 +60,11 @@ class Worker {
         const { concurrency = 1, lease, prefetch, stuck = 30000, backoff, signal } = this.options;
         [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new reserve_js_1.Reserve(prefetch, concurrency)];
         const { logger, complain, timeout } = client.calls;
-        this.surroundings = { queue: name, format, logger, complain, backoff, report: (token, progress) => this.send({ kind: "progress", token, progress }) };
+        (0, node_events_1.setMaxListeners)(0, this.stopping.signal); // each handler can listen
+        this.surroundings = {
+            queue: name, format, calls: client.calls, stopping: this.stopping.signal, logger, complain, backoff,
+            report: (token, progress) => this.send({ kind: "progress", token, progress }),
+        };
         this.done = new Promise((resolve, reject) => this.end = () => {
             client.workers.delete(this);
             atWork.delete(this);
@@ -101,6 +107,7 @@ class Worker {
             return;
         this.phase = "stopping";
         this.send({ kind: "stop" });
+        this.stopping.abort(new Error("the worker is stopping"));
         const grace = this.options.grace ?? Infinity;
         this.graceEnds = (0, timers_js_1.now)() + grace;
         if (grace < Infinity)
@@ -236,7 +243,11 @@ class Worker {
         const limit = leased.time_limit && (0, encoding_js_1.millisecondsIn)(leased.time_limit);
         if (limit && limit < 2 ** 31)
             running.timer = (0, timers_js_1.after)(since + limit - (0, timers_js_1.now)(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
-        this.handle(attempt).then((value) => this.finish(running, () => attempt.succeeded(value)), (error) => this.finish(running, () => running.state === "hurried" ? attempt.returned({ reason: "the worker was stopped" }) : attempt.failed(error)));
+        this.handle(attempt).then((value) => this.finish(running, () => attempt.succeeded(value)), async (error) => {
+            if (attempt.saving)
+                await attempt.saving;
+            this.finish(running, () => running.state === "hurried" ? attempt.returned({ reason: "the worker was stopped" }) : attempt.failed(error));
+        });
     }
     async handle(attempt) {
         const hooks = this.client.hooks, outer = hooks.filter((hook) => hook.aroundHandler);

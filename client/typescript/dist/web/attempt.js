@@ -1,3 +1,4 @@
+import { checkpointOf, Checkpoints, encodeCheckpoint } from "./checkpoints.js";
 import { mistakes, Reject, Retry, Snooze } from "./delivery.js";
 import { contentField, contentIn, decode, durationOf, encode, forPeople } from "./encoding.js";
 import { NEXT_REFUSED } from "./keeper_messages.js";
@@ -16,6 +17,11 @@ export class Attempt {
         this.#next = [];
         this.#reportedAt = -Infinity;
         this.#isOver = false;
+        this.saveCheckpoint = (value) => {
+            const text = encodeCheckpoint(value);
+            this.checkpoint = checkpointOf({ checkpoint_text: text });
+            return (this.#checkpoints ??= new Checkpoints(this.#around.calls, this.queue, this.#leased, this.signal)).save(text);
+        };
         this.progress = (done, total = 0, note = "", ...more) => {
             try {
                 this.#report = { done: stepsOf(done), total: stepsOf(total), note: forPeople(String(note ?? ""), NOTE_MOST) };
@@ -44,6 +50,7 @@ export class Attempt {
         [this.#leased, this.#around] = [leased, around];
         this.queue = around.queue;
         this.payload = contentIn(leased.payload_text, leased.payload);
+        this.checkpoint = checkpointOf(leased);
         ({ task_id: this.id, headers: this.headers, attempt: this.attempt, last_attempt: this.lastAttempt = false } = leased);
         ({ snoozes: this.snoozes = 0, priority: this.priority = 0, group: this.group = "", set: this.set = "" } = leased);
         ({ traceparent: this.traceparent = "", tracestate: this.tracestate = "" } = leased);
@@ -53,6 +60,7 @@ export class Attempt {
     #next;
     #result;
     #controller;
+    #checkpoints;
     #report;
     #reportedAt;
     #reporter;
@@ -69,6 +77,15 @@ export class Attempt {
     }
     get signal() {
         return (this.#controller ??= new AbortController()).signal;
+    }
+    get stopping() {
+        return this.#around.stopping.aborted;
+    }
+    get stoppingSignal() {
+        return this.#around.stopping;
+    }
+    get saving() {
+        return this.#checkpoints?.ended;
     }
     readPayload() {
         try {

@@ -1,4 +1,5 @@
 import { AsyncResource } from "node:async_hooks";
+import { setMaxListeners } from "node:events";
 import { Attempt } from "./attempt.js";
 import { closed } from "./cluster.js";
 import { millisecondsIn } from "./encoding.js";
@@ -34,6 +35,7 @@ export class Worker {
         this.running = new Map();
         this.timers = {};
         this.context = new AsyncResource("FilaWorker");
+        this.stopping = new AbortController();
         this.onAbort = () => this.beginToStop();
         this.phase = "working";
         this.owesStart = false;
@@ -50,7 +52,11 @@ export class Worker {
         const { concurrency = 1, lease, prefetch, stuck = 30000, backoff, signal } = this.options;
         [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(prefetch, concurrency)];
         const { logger, complain, timeout } = client.calls;
-        this.surroundings = { queue: name, format, logger, complain, backoff, report: (token, progress) => this.send({ kind: "progress", token, progress }) };
+        setMaxListeners(0, this.stopping.signal);
+        this.surroundings = {
+            queue: name, format, calls: client.calls, stopping: this.stopping.signal, logger, complain, backoff,
+            report: (token, progress) => this.send({ kind: "progress", token, progress }),
+        };
         this.done = new Promise((resolve, reject) => this.end = () => {
             client.workers.delete(this);
             atWork.delete(this);
@@ -92,6 +98,7 @@ export class Worker {
             return;
         this.phase = "stopping";
         this.send({ kind: "stop" });
+        this.stopping.abort(new Error("the worker is stopping"));
         const grace = this.options.grace ?? Infinity;
         this.graceEnds = now() + grace;
         if (grace < Infinity)
@@ -218,7 +225,11 @@ export class Worker {
         const limit = leased.time_limit && millisecondsIn(leased.time_limit);
         if (limit && limit < 2 ** 31)
             running.timer = after(since + limit - now(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
-        this.handle(attempt).then((value) => this.finish(running, () => attempt.succeeded(value)), (error) => this.finish(running, () => running.state === "hurried" ? attempt.returned({ reason: "the worker was stopped" }) : attempt.failed(error)));
+        this.handle(attempt).then((value) => this.finish(running, () => attempt.succeeded(value)), async (error) => {
+            if (attempt.saving)
+                await attempt.saving;
+            this.finish(running, () => running.state === "hurried" ? attempt.returned({ reason: "the worker was stopped" }) : attempt.failed(error));
+        });
     }
     async handle(attempt) {
         const hooks = this.client.hooks, outer = hooks.filter((hook) => hook.aroundHandler);

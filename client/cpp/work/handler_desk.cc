@@ -1,0 +1,68 @@
+#include "client/cpp/work/handler_desk.h"
+
+#include <future>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/cpp/base/failure.h"
+#include "client/cpp/work/settler.h"
+#include "common/proto/proto_time.h"
+
+namespace fila::client {
+
+void HandlerDesk::Report(const v1::LeasedTask& task, v1::Progress progress) {
+  constexpr size_t kNoteBytesMax = 256;  // queue.proto
+  progress.set_note(Sendable(progress.note(), kNoteBytesMax));
+  const std::lock_guard lock(mutex_);
+  if (leases_ != nullptr) leases_->Report(task, std::move(progress));
+}
+
+absl::Status HandlerDesk::SaveCheckpoint(const v1::LeasedTask& task, std::string checkpoint) {
+  if (checkpoint.size() > kCheckpointBytesMax) {
+    const std::string why = absl::StrCat("a checkpoint can have at most ", kCheckpointBytesMax, " bytes");
+    return WithReason(absl::InvalidArgumentError(why), "CHECKPOINT_TOO_LARGE");
+  }
+  v1::LeaseRef lease = LeaseOf(task);
+  lease.set_checkpoint(std::move(checkpoint));
+  absl::StatusOr<v1::ExtendLeaseResponse> response = Extend(lease);
+  while (IsTemporary(response.status()) && MayRepeat(task)) response = Extend(lease);
+  if (!response.ok()) return response.status();
+  if (response->results_size() != 1 || response->results(0).status() != v1::ACK_STATUS_OK) {
+    return WithReason(absl::AbortedError("the checkpoint was not saved, because the lease has ended"), "LEASE_LOST");
+  }
+  if (response->results(0).checkpoint_saved()) return absl::OkStatus();
+  return WithReason(absl::FailedPreconditionError("Checkpoints need version 0.6.0 on all nodes"), "UPGRADE_NEEDED");
+}
+
+absl::StatusOr<v1::ExtendLeaseResponse> HandlerDesk::Extend(v1::LeaseRef lease) {
+  std::unique_lock lock(mutex_);
+  if (leases_ == nullptr) return absl::CancelledError("the worker has ended");
+  v1::ExtendLeaseRequest request;
+  request.set_queue(options_->queue);
+  *request.add_leases() = std::move(lease);
+  *request.mutable_lease_duration() = ToProto(leases_->duration());
+  std::promise<absl::StatusOr<v1::ExtendLeaseResponse>> promise;
+  auto answer = promise.get_future();
+  auto done = saves_->Add<v1::ExtendLeaseResponse>(
+      [promise = std::move(promise)](auto given) mutable { promise.set_value(std::move(given)); });
+  client_->ExtendLeaseAsync(std::move(request), std::move(done));
+  lock.unlock();
+  return answer.get();
+}
+
+bool HandlerDesk::MayRepeat(const v1::LeasedTask& task) {
+  const std::lock_guard lock(mutex_);
+  return leases_ != nullptr && !saves_->given_up() && leases_->IsLive(task);
+}
+
+void HandlerDesk::Hurry() { saves_->GiveUp(absl::CancelledError("the worker was stopped")); }
+
+void HandlerDesk::Close() {
+  {
+    const std::lock_guard lock(mutex_);
+    leases_ = nullptr;
+  }
+  Hurry();
+}
+
+}  // namespace fila::client

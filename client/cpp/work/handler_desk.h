@@ -1,0 +1,48 @@
+// What a worker's handlers can ask of it, also those that outlive the worker.
+#ifndef FILA_CLIENT_CPP_WORK_HANDLER_DESK_H_
+#define FILA_CLIENT_CPP_WORK_HANDLER_DESK_H_
+
+#include <memory>
+#include <mutex>
+#include <stop_token>
+#include <string>
+
+#include "client/cpp/work/lease_keeper.h"
+#include "client/cpp/work/pending_calls.h"
+
+namespace fila::client {
+
+// Thread-safe. fila/worker_types.h documents the functions, under Attempt.
+class HandlerDesk {
+ public:
+  // All three must stay until Close.
+  HandlerDesk(Client* client, const WorkerOptions* options, LeaseKeeper* leases)
+      : client_(client), options_(options), leases_(leases) {}
+
+  void Report(const v1::LeasedTask& task, v1::Progress progress);
+  absl::Status SaveCheckpoint(const v1::LeasedTask& task, std::string checkpoint);
+
+  std::stop_token stopping_token() const { return stopping_.get_token(); }
+  // Runs the callbacks of these tokens, so hold no mutex.
+  void AnnounceStop() { stopping_.request_stop(); }
+
+  // Ends the wait of SaveCheckpoint. Later calls are not repeated.
+  void Hurry();
+  // Later reports are dropped, and checkpoints fail.
+  void Close();
+
+ private:
+  absl::StatusOr<v1::ExtendLeaseResponse> Extend(v1::LeaseRef lease);
+  bool MayRepeat(const v1::LeasedTask& task);
+
+  std::mutex mutex_;
+  Client* const client_;
+  const WorkerOptions* const options_;
+  LeaseKeeper* leases_;  // null after Close
+  std::stop_source stopping_;
+  const std::shared_ptr<PendingCalls> saves_ = std::make_shared<PendingCalls>();
+};
+
+}  // namespace fila::client
+
+#endif  // FILA_CLIENT_CPP_WORK_HANDLER_DESK_H_

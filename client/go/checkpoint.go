@@ -1,0 +1,53 @@
+package fila
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+
+	"fila.example/fila/filapb"
+	"google.golang.org/grpc/codes"
+)
+
+const checkpointBytesMax = 4 << 10 // queue.proto
+
+// SaveCheckpoint saves where the task's next delivery should go on, up to 4 KiB, and sets Checkpoint. An empty one removes
+// it. It returns when a majority of the nodes has it; while none answers, it tries until ctx or the lease ends. It fails with
+// ErrLeaseLost if the attempt is over, and with ErrUpgradeNeeded while a node is older than 0.6.0. Call it from one goroutine
+// at a time.
+func (d *Delivery) SaveCheckpoint(ctx context.Context, checkpoint []byte) error {
+	if len(checkpoint) > checkpointBytesMax {
+		message := fmt.Sprintf("the checkpoint has %d bytes; the limit is %d", len(checkpoint), checkpointBytesMax)
+		return &Error{Code: codes.InvalidArgument, Reason: "CHECKPOINT_TOO_LARGE", Message: message}
+	}
+	if d.save != nil { // otherwise a test has made this Delivery
+		if err := d.save(ctx, append([]byte{}, checkpoint...)); err != nil { // nil would mean "absent"
+			return err
+		}
+	}
+	d.Checkpoint = bytes.Clone(checkpoint)
+	return nil
+}
+
+// saver returns Delivery.save for a task. The context `lease` ends with its attempt.
+func (r *run) saver(lease context.Context, task *filapb.LeasedTask) func(context.Context, []byte) error {
+	return func(ctx context.Context, checkpoint []byte) error {
+		request := r.extension(task.LeaseDuration.AsDuration(), leaseOf(task))
+		request.Leases[0].Checkpoint = checkpoint
+		response, err := r.api.ExtendLease(ctx, request, settling)
+		for temporary(err) && ctx.Err() == nil && lease.Err() == nil {
+			response, err = r.api.ExtendLease(ctx, request, settling)
+		}
+		switch {
+		case err != nil && ctx.Err() != nil:
+			return context.Cause(ctx)
+		case err != nil:
+			return err
+		case response.Results[0].Status != filapb.AckStatus_ACK_STATUS_OK:
+			return ErrLeaseLost
+		case !response.Results[0].GetCheckpointSaved():
+			return &Error{Code: codes.FailedPrecondition, Reason: ErrUpgradeNeeded, Message: "Checkpoints need version 0.6.0 on all nodes"}
+		}
+		return nil
+	}
+}

@@ -1,0 +1,20 @@
+import type { Calls } from "./calls.js";
+import type { Leased } from "./keeper_messages.js";
+/** Another client may have saved something that is not JSON. That stays as it is. */
+export declare function checkpointOf({ checkpoint, checkpoint_text: text }: Pick<Leased, "checkpoint" | "checkpoint_text">): unknown;
+export declare function encodeCheckpoint(value: unknown): string;
+/** For one attempt. Its saves take turns, and each sends the newest checkpoint, so a handler need not await them. */
+export declare class Checkpoints {
+    private readonly calls;
+    private readonly queue;
+    private readonly leased;
+    private readonly over;
+    /** Resolves when all saves so far have ended. */
+    ended: Promise<void>;
+    private newest;
+    private saved?;
+    /** `over` aborts with the attempt. */
+    constructor(calls: Calls, queue: string, leased: Leased, over: AbortSignal);
+    save(text: string): Promise<void>;
+    private send;
+}
