@@ -29,7 +29,7 @@ sys.path.append(f"{sys.path[0]}/..")
 from harness import TOP, Failed, Skipped, local_base_port, run
 
 GUIDES = ("tasks", "ordering", "retries", "queues", "rate-limits", "debounce", "workflows", "schedules", "history", "workers",
-          "cli", "recipes", "tracing")
+          "long-tasks", "cli", "recipes", "tracing")
 DOCUMENTS = ("README.md", "docs/tutorial.md", *(f"docs/guide/{name}.md" for name in GUIDES), "docs/clients/python.md",
              "docs/clients/celery.md", "docs/clients/http.md", "docs/operate/settings-in-git.md", "docs/reference/grpcurl.md")
 OPTIONAL_TOOLS = {"docs/reference/grpcurl.md": ("grpcurl", "ghz"), "docs/clients/http.md": ("curl",)}
