@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Kills the code of docs/guide/recipes.md at every step, on a real node. transcript_test.py runs its commands."""
+"""Tries the code of docs/guide/recipes.md with crashes and bad input. transcript_test.py runs its commands."""
 
 import contextlib
 import itertools
@@ -14,6 +14,8 @@ sys.path.append(f"{sys.path[0]}/..")
 
 from harness import PATIENCE_SECONDS, TOP, main, wait_until
 from harness.cluster import Cluster
+
+import fila
 
 # Each SQL statement is a step. The program dies before the one whose number or first word is its argument.
 PRELUDE = """
@@ -42,9 +44,21 @@ def once(task):
 
 client.run(once)
 """
+BATCHES = """
+import sys, fila, visits
+from batches import Batches
+
+def store(tasks):
+    print(len(tasks), flush=True)
+    if any(task.payload == b"/flaky" and task.attempt == 1 for task in tasks):
+        raise OSError("the database is down")
+    return visits.store(tasks)
+
+fila.Client().run(fila.worker("visits", concurrency=200)(Batches(store, 100, float(sys.argv[1])).add))
+"""
 
 
-class Recipes(unittest.TestCase):
+class Case(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Cluster((1,), environment={"PYTHONPATH": str(TOP / "client/python")}))
         page = (TOP / "docs/guide/recipes.md").read_text()
@@ -69,6 +83,15 @@ class Recipes(unittest.TestCase):
         """Orders, rows in the outbox, and tasks ever added."""
         return len(self.rows("orders")), len(self.rows("outbox")), int(self.cluster.call("queues/points")["added"])
 
+    def start(self, *arguments):
+        process = self.enterContext(subprocess.Popen([sys.executable, *arguments], cwd=self.cluster.folder, text=True,
+                                                     env=self.cluster.environment, stdout=subprocess.PIPE,
+                                                     stderr=subprocess.STDOUT))
+        self.addCleanup(process.kill)
+        return process
+
+
+class Recipes(Case):
     def test_each_order_gets_one_task_wherever_the_producer_dies(self):
         left_by_crashes, orders = set(), 0
         for step in itertools.count(1):
@@ -107,6 +130,70 @@ class Recipes(unittest.TestCase):
         self.finish(RELAY + WORK_ONCE)
         self.assertEqual(self.counts(), (1, 0, 2))
         self.assertEqual(self.rows("points"), [("ana", 7)])
+
+
+class Relay(Case):
+    def write(self, rows):
+        with contextlib.closing(sqlite3.connect(self.cluster.folder / "shop.db")) as db, db:
+            db.executemany("INSERT INTO outbox (queue, task_id, payload) VALUES ('points', ?, ?)", rows)
+
+    def take(self):
+        """The ids of the ready tasks, in the order of delivery."""
+        ids = []
+        self.cluster.run_tasks(fila.worker("points")(lambda task: ids.append(task.id)))
+        return ids
+
+    def test_moves_many_rows_in_one_call(self):
+        self.write((f"t{number}", "x") for number in range(600))
+        self.finish("calls, send = [], client.enqueue_across\n"
+                    "client.enqueue_across = lambda tasks, **how: calls.append(len(tasks)) or send(tasks, **how)\n"
+                    f"{RELAY * 2}assert calls == [500, 100], calls")
+        self.assertEqual(self.counts(), (0, 0, 600))
+
+    def test_bad_rows_stay_with_their_errors_and_hold_up_nothing(self):
+        self.write([("large", "x" * (2 << 20)), ("a", "1"), ("bad\nid", "2"), ("a", "other"), ("a", "1"), ("b", "3")])
+        self.finish(RELAY)
+        self.write([("c", "4")])
+        self.finish(f"assert 1 == {RELAY}")
+        self.assertEqual(self.take(), ["a", "b", "c"])
+        large, bad_id, conflict = self.rows("outbox")
+        self.assertIn("payload", large[-1])
+        self.assertIn("control characters", bad_id[-1])
+        self.assertIn("payload", conflict[-1])
+
+    def test_small_rows_do_not_overtake_a_large_one_that_waits_for_room(self):
+        self.cluster.fila("queue", "update", "points", "--max-bytes", "100KiB")
+        sizes = {"first": 60_000, "large": 60_000, "small": 1, "last": 1}
+        self.write((name, "x" * size) for name, size in sizes.items())
+        said = self.start("outbox.py", "points").stdout
+        self.assertIn("full", next(line for line in said if not line.startswith("waiting for")))  # it has given up once
+        self.assertEqual([(row[2], row[-1]) for row in self.rows("outbox")], [(name, None) for name in list(sizes)[1:]])
+        taken = []
+        wait_until("all are delivered", lambda: taken.extend(self.take()) or len(taken) == len(sizes))
+        self.assertEqual(taken, list(sizes))
+
+
+class Batches(Case):
+    def handle(self, payloads, seconds):
+        """Returns the sizes of the batches, and the queue at the end."""
+        self.cluster.client.enqueue_many("visits", payloads)
+        worker = self.start("-c", BATCHES, str(seconds))
+
+        def when_idle():
+            queue = self.cluster.client.get_queue("visits")
+            return not queue.ready + queue.leased + queue.delayed and queue
+
+        queue = wait_until("all tasks have ended", when_idle)
+        worker.terminate()
+        return list(map(int, re.findall(r"^\d+$", worker.stdout.read(), re.M))), queue
+
+    def test_fill_up_and_reject_one_task_alone(self):
+        sizes, queue = self.handle([f"/{number}" if number != 150 else "bad" for number in range(500)], seconds=3600)
+        self.assertEqual((sizes, queue.dead, len(self.rows("visits"))), ([100] * 5, 1, 499))
+
+    def test_a_lone_task_runs_and_is_retried_if_its_batch_fails(self):
+        sizes, queue = self.handle(["/flaky"], seconds=0.1)
+        self.assertEqual((sizes, queue.dead, len(self.rows("visits"))), ([1, 1], 0, 1))
 
 
 if __name__ == "__main__":

@@ -21,7 +21,7 @@ NEAR_SECONDS = 0.25  # for a first round of connections, so that one dead host d
 PROBE_SECONDS_LEAST = 0.01
 _FILES = ("tls_ca", "tls_cert", "tls_key", "token_file")
 _PREFIXES = ("global_keyprefix", "queue_name_prefix")  # of kombu's transports for Redis and SQS
-_URL_OPTIONS = ("servers", "lease", "timeout", "stuck", "count_requeues", *_PREFIXES, *_FILES)
+_URL_OPTIONS = ("servers", "lease", "timeout", "stuck", "count_requeues", "reverse_priorities", *_PREFIXES, *_FILES)
 OPTIONS = (*_URL_OPTIONS, "token")
 SSL_OPTIONS = {"ca_certs": "tls_ca", "certfile": "tls_cert", "keyfile": "tls_key"}
 
@@ -50,6 +50,7 @@ class Broker:
     of_worker: bool = False  # the process is a Celery worker, which its keeper may end
     prefix: str = ""  # of all names
     count_requeues: bool = False  # each uses up one of the queue's max_attempts
+    reverse_priorities: bool = False  # Celery's 0 goes first, as on Redis
 
     @staticmethod
     def of(url: str, transport_options: Mapping[str, Any], password: Optional[str], ssl: object) -> Broker:
@@ -70,7 +71,8 @@ class Broker:
         stuck = 0.0 if options.get("stuck") in (0, "0") else _seconds(options, "stuck", STUCK_SECONDS)
         lease = _seconds(options, "lease", 0.0) if "lease" in options else 0.0
         return Broker(settings, lease, stuck, prefix=_prefix(options),
-                      count_requeues=_switch(options, "count_requeues"))
+                      count_requeues=_switch(options, "count_requeues"),
+                      reverse_priorities=_switch(options, "reverse_priorities"))
 
     def name(self, kombu_name: str) -> str:
         """What Fila calls a queue or an exchange of this deployment."""

@@ -156,7 +156,9 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         for queue in self._route(message, exchange, routing_key, mandatory=bool(options.get("mandatory"))):
             self.routes.warn_of_queue(queue)
             with self._errors(f"add {message['headers'].get('task', 'a message')} to queue {queue}"):
-                request = to_request(message, self.name(queue), self._get_message_priority(message))
+                # The message keeps Celery's number, which retries and the next tasks of a chain inherit.
+                priority = self._get_message_priority(message, reverse=self.connection.broker.reverse_priorities)
+                request = to_request(message, self.name(queue), priority)
                 request.task.headers.update(labels)
                 replies.enqueue(self.connection.fila, request, seconds and seconds - (_clock.now() - began))
             if self.connection.broker.prefix and "task" in message["headers"] and not seconds:

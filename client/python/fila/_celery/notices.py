@@ -18,7 +18,7 @@ _OF_KOMBU = ("max_retries", "interval_start", "interval_step", "interval_max", "
 _INSTEAD = {
     "visibility_timeout": "leases are extended while a task runs, and the option lease sets their length",
     "confirm_publish": "every publish is confirmed",
-    "priority_steps": "priorities are 0-9, and higher ones come first",
+    "priority_steps": "priorities are 0-9, and higher ones come first, unless you set reverse_priorities",
     "queue_order_strategy": "a worker's queues take turns",
     "socket_timeout": "use the option timeout",
     "broker_port": "put the ports into the URL",
