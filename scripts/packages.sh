@@ -48,6 +48,7 @@ fila_test_packages=(
   python3-mypy python3-pip python3-setuptools python3-venv python3-wheel python3-selenium python3-yaml python3-gevent
   python3-celery python3-eventlet  # the broker for Celery
   redis-server python3-redis  # the recipe that moves a Celery backlog
+  python3-psycopg python3-asyncpg python3-sqlalchemy  # the drivers that fila.outbox supports
   python3-pydantic  # version 1; tests/features/frameworks has version 2
   systemd  # the guide to production masks and enables units
   fish zsh  # shell completion

@@ -47,6 +47,15 @@ def upload_seconds(request: Any) -> float:
     return float(request.ByteSize() // SLOWEST_BYTES_PER_SECOND)
 
 
+def checked_message(task: NewTask) -> queue_pb2.NewTask:
+    """For the arguments of an enqueue, whose payload can be a whole NewTask."""
+    if isinstance(task.payload, NewTask) and task == NewTask(task.payload):
+        task = task.payload
+    message = task.message()
+    _arguments.check_ranges(message)
+    return message
+
+
 def _fits_in_batch(request: Any) -> bool:
     return (isinstance(request, queue_pb2.EnqueueRequest) and not request.temporary_queue
             and request.queue != OWN_QUEUES and request.ByteSize() <= LARGE_BYTES)
@@ -137,10 +146,7 @@ class Calls:
                     request.wait.CopyFrom(duration(max(0.0, began + wait - _clock.now())))
 
     def enqueue(self, queue: str, task: NewTask) -> Steps[Receipt]:
-        if isinstance(task.payload, NewTask) and task == NewTask(task.payload):
-            task = task.payload
-        name, message = _arguments.queue_name(queue), task.message()
-        _arguments.check_ranges(message)
+        name, message = _arguments.queue_name(queue), checked_message(task)
         made = ""
         if not message.task_id:
             message.task_id = made = new_id()
