@@ -7,7 +7,7 @@ import contextlib
 import inspect
 import math
 import sys
-from typing import Any, Optional, Sequence
+from typing import Any, Callable, List, Optional, Sequence
 
 from fila import _checkpoints
 from fila._contexts import own_context
@@ -23,6 +23,7 @@ RETRY_SECONDS = 24 * 3600  # so that the speed of a test does not decide whether
 
 
 def end_delays(client: Client, queue: str) -> None:
+    send_held()
     request = admin_pb2.RunTasksRequest(queue=queue)
     request.selection.filter.SetInParent()
     with contextlib.suppress(NotFound):
@@ -38,7 +39,16 @@ def run_ready(client: Client, workers: Sequence[Worker]) -> int:
     return total
 
 
+senders: List[Callable[[], None]] = []  # of tasks that wait for a commit, which a test never makes
+
+
+def send_held() -> None:
+    for send in senders:
+        send()
+
+
 def _run_next(client: Client, worker: Worker) -> bool:
+    send_held()
     request = queue_pb2.DequeueRequest(queue=worker.queue, lease_duration=duration(LEASE_SECONDS), worker_id="test")
     leased = client.call(request).tasks
     if leased:

@@ -8,12 +8,14 @@ import json
 import logging
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
 import tempfile
 import threading
 import unittest
+import unittest.mock
 import uuid
 from datetime import timedelta
 
@@ -23,18 +25,21 @@ import django
 from asgiref.sync import async_to_sync, sync_to_async
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import call_command
-from django.db import connection, connections, transaction
+from django.core.management.base import SystemCheckError
+from django.db import connection, connections, migrations, transaction
 from django.test import override_settings
 from django.utils import timezone, translation
-from harness import PATIENCE_SECONDS, main, wait_until
+from harness import PATIENCE_SECONDS, TOP, free_address, main, output_of, wait_until
 from postgres import Postgres
 
 import fila.django
+import fila.outbox
 import fila.testing
 from fila.v1 import admin_pb2
 
 api = postgres = cluster = shop = notes = None
 WORKER = [sys.executable, "-m", "django", "fila_worker"]
+FILA = "/node/fila"
 
 
 def setUpModule():
@@ -467,6 +472,134 @@ class RestartOfPostgres(Case):
         self.check_handlers(3)
 
 
+@contextlib.contextmanager
+def rolled_back(database="default"):
+    with transaction.atomic(database):
+        yield
+        transaction.set_rollback(True, database)
+
+
+class Outbox(Case):
+    def setUp(self):
+        """Creates the table as the guide says."""
+        super().setUp()
+        self.enterContext(with_tasks(OUTBOX=True))
+        (self.folder / "outbox.sql").write_text(output_of(FILA, "outbox", "schema"))
+        operations, = re.findall("^operations = (.*)", (TOP / "docs/clients/django.md").read_text(), re.M)
+        names = {"migrations": migrations, "Path": pathlib.Path, "__file__": self.folder / "0002_outbox.py"}
+        operation, = eval(operations, names)
+        editor = connection.schema_editor()
+        operation.database_forwards("shop", editor, None, None)
+        self.addCleanup(operation.database_backwards, "shop", editor, None, None)
+
+    def waiting(self, database="second"):
+        with connections[database].cursor() as cursor:
+            cursor.execute("SELECT task_id FROM fila_outbox WHERE error IS NULL ORDER BY id")
+            return [task_id for task_id, in cursor.fetchall()]
+
+    def relay(self):
+        url = f"postgres://postgres@/postgres?host={postgres.folder}"
+        relay = self.start([FILA, "outbox", "run", "--database", url])
+        wait_until("no row waits", lambda: not self.waiting() or relay.poll() is not None)
+        relay.kill()
+        self.assertEqual(self.waiting(), [], (self.folder / "log").read_text())
+
+    def test_tasks_are_committed_and_rolled_back_with_the_transaction(self):
+        def enqueue_both(text):
+            return [shop.note.enqueue(text), async_to_sync(shop.note.aenqueue)(text)]
+
+        with transaction.atomic():
+            results = enqueue_both("kept")
+            with rolled_back():
+                lost = enqueue_both("lost")
+            self.assertEqual(self.waiting(), [])
+        results.append(asyncio.run(shop.note.aenqueue("kept")))
+        self.assertEqual(self.waiting(), [result.id for result in results])
+        self.assertRaises(api.exceptions.TaskResultDoesNotExist, lost[0].refresh)
+        self.relay()
+        self.assertEqual(self.run_tasks(), 3)
+        self.assertEqual([ended(result).return_value for result in results], ["kept"] * 3)
+
+    def test_the_function_takes_a_cursor_of_django(self):
+        with transaction.atomic(), connection.cursor() as cursor:
+            task_id = fila.outbox.enqueue(cursor, "plain", b"\xff")
+            self.assertEqual(self.waiting(), [])
+        self.assertEqual(self.waiting(), [task_id])
+
+    def test_an_alias_chooses_the_transaction(self):
+        with with_tasks(OUTBOX="second"):
+            with rolled_back("default"):
+                kept = shop.echo.enqueue()
+            with rolled_back("second"):
+                shop.echo.enqueue()
+        self.assertEqual(self.waiting(), [kept.id])
+
+    def test_tasks_are_the_same_as_without_it(self):
+        class Origin(fila.Hook):
+            def around_enqueue(self, call):
+                return contextlib.nullcontext(lambda task: task.headers.update(queue=call.queue))
+
+        later = shop.echo.using(priority=10, queue_name="Big Mail", run_after=timezone.now() + timedelta(days=1))
+        found = []
+        for outbox in False, True:
+            with with_tasks(OUTBOX=outbox, PREFIX="shop-", HOOKS=[Origin()]):
+                cluster.clear()
+                result = fila.django.with_options(later, id=7, group="zé", time_limit=9).enqueue("olá \0 \udc80")
+                self.relay()
+                queue = api.default_task_backend.queue("Big Mail")
+                task = cluster.client.call(admin_pb2.GetTaskRequest(queue=queue, task_id=result.id))
+                found.append((task.payload, dict(task.headers), task.task.priority, task.task.group,
+                              task.task.time_limit, task.task.due_time.seconds))
+        self.assertEqual(found[1], found[0])
+        self.assertEqual((found[1][1]["queue"], found[1][2]), (queue, 7))
+
+    def test_a_row_has_a_result_even_while_the_cluster_is_down(self):
+        with with_tasks(OUTBOX=True, SERVERS=free_address(), TIMEOUT=0.1):
+            task = shop.echo.using(priority=5, run_after=timezone.now() + timedelta(days=1))
+            result = task.enqueue(1, to="zé")
+            found = task.get_result(result.id)
+            self.assertEqual((found.status, found.args, found.kwargs, found.task, found.attempts, found.errors),
+                             ("READY", [1], {"to": "zé"}, task, 0, []))
+            self.assertLessEqual(found.enqueued_at, result.enqueued_at)
+            self.assertRaises(fila.Unavailable, task.get_result, result.id[:-8] + "0" * 8)
+
+    def test_a_result_is_found_if_the_relay_moves_its_row_between_the_two_looks(self):
+        result, client = shop.echo.enqueue(), api.default_task_backend.client
+
+        def then_relay(request, call=client.call):
+            try:
+                return call(request)
+            finally:
+                self.relay()
+
+        with unittest.mock.patch.object(client, "call", then_relay):
+            self.assertEqual(shop.echo.get_result(result.id).status, "READY")
+
+    def test_a_refused_row_has_failed_unless_its_id_belongs_to_an_earlier_task(self):
+        large = shop.echo.enqueue("x" * (2 << 20))
+        first, _ = (fila.django.with_options(shop.echo, id="same").enqueue(text) for text in ("first", "conflict"))
+        self.relay()
+        error, = ended(large).errors
+        self.assertEqual((large.status, error.exception_class), ("FAILED", fila.TaskFailed))
+        self.assertIn("payload", error.traceback)
+        self.assertIsNotNone(large.finished_at)
+        self.run_tasks()
+        self.assertEqual(ended(first).return_value, [["first"], {}])
+
+
+class OutboxSettings(Case):
+    def test_a_wrong_database_fails_the_check_and_the_enqueue(self):
+        for alias, problem in ("sqlite", "needs PostgreSQL.* is SQLite"), ("typo", "DATABASES, not 'typo'"):
+            with with_tasks(OUTBOX=alias):
+                self.assertRaisesRegex(SystemCheckError, problem, call_command, "check")
+                self.assertRaisesRegex(ImproperlyConfigured, problem, shop.echo.enqueue)
+
+    def test_a_missing_table_is_explained_and_does_not_keep_migrate_from_running(self):
+        with with_tasks(OUTBOX="default"):
+            call_command("migrate", skip_checks=False, verbosity=0)
+            self.assertRaisesRegex(ImproperlyConfigured, "`fila outbox schema`", shop.echo.enqueue)
+
+
 class Testing(Case):
     def setUp(self):
         super().setUp()
@@ -490,6 +623,39 @@ class Testing(Case):
             self.assertEqual([ended(result).return_value for result in results], [1, 1])
             self.assertEqual(notes.filter(text="more").count(), 2)
         self.assertFalse(notes.exists())
+
+    def test_an_outbox_needs_no_relay_and_still_follows_rollbacks(self):
+        @fila.worker("plain")
+        def plain(task):
+            shop.note.enqueue(task.text)
+
+        self.enterContext(with_tasks(OUTBOX=True))
+        shop.note.enqueue("committed")
+        self.assertEqual(self.own.client.get_queue("default").ready, 1)
+        with self.uncommitted():
+            with rolled_back():
+                shop.note.enqueue("lost")
+            result = shop.chain.enqueue("chained")
+            self.assertEqual(shop.chain.get_result(result.id).args, ["chained"])
+            shop.note.using(run_after=timezone.now() + timedelta(days=1)).enqueue("delayed")
+            self.assertEqual(self.own.run_tasks(delayed=True), 4)
+            self.own.client.enqueue("plain", "from a handler")
+            self.assertEqual(self.own.run_tasks(plain), 2)
+            self.assertCountEqual([each.text for each in notes.all()],
+                                  ["mine", "committed", "chained", "delayed", "from a handler"])
+
+    def test_an_outbox_waits_for_the_commit_of_another_thread_but_not_for_that_of_a_test_case(self):
+        def run_elsewhere():
+            return asyncio.run(asyncio.to_thread(self.own.run_tasks))
+
+        self.enterContext(with_tasks(OUTBOX=True))
+        with transaction.atomic():
+            shop.echo.enqueue()
+            self.assertEqual(run_elsewhere(), 0)
+        self.assertEqual(run_elsewhere(), 1)
+        self.addCleanup(django.test.TestCase._rollback_atomics, django.test.TestCase._enter_atomics())
+        shop.echo.enqueue()
+        self.assertEqual(run_elsewhere(), 1)
 
     def test_overridden_settings_still_use_its_node_and_their_hooks_run(self):
         with with_tasks(PREFIX="other-", HOOKS=["shop.hooks.Counting"]):

@@ -15,7 +15,7 @@ import tempfile
 
 sys.path.append(f"{sys.path[0]}/../..")
 
-from harness import FILAD, TOP, Skipped, output_of, run
+from harness import FILA, FILAD, TOP, Skipped, output_of, run
 from harness.images import image_from
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -32,15 +32,18 @@ def make_image():
         raise
 
 
-def pack_node(folder):
-    """Gives filad its own loader and libraries, because the container's are those of another release."""
-    libraries = re.findall(r"(/\S+) \(0x", output_of("ldd", FILAD))
-    shutil.copy(FILAD, folder / "lib/filad")
-    for file in libraries:
+def pack_programs(folder):
+    """Gives filad and fila their own loader and libraries, because the container's are those of another release."""
+    libpq = re.search(r"libpq\.so\.5 .*=> (\S+)", output_of("/sbin/ldconfig", "-p"))[1]  # the relay loads it later
+    libraries = re.findall(r"(/\S+) \(0x", output_of("ldd", FILAD, FILA, libpq))
+    for file in {libpq, *libraries}:
         shutil.copy(file, folder / "lib")
     loader = next(os.path.basename(file) for file in libraries if "/ld-" in file)
-    (folder / "filad").write_text(f'#!/bin/sh\nexec /node/lib/{loader} --library-path /node/lib /node/lib/filad "$@"\n')
-    (folder / "filad").chmod(0o755)
+    for name, program in ("filad", FILAD), ("fila", FILA):
+        shutil.copy(program, folder / "lib" / name)
+        (folder / name).write_text(
+            f'#!/bin/sh\nexec /node/lib/{loader} --library-path /node/lib /node/lib/{name} "$@"\n')
+        (folder / name).chmod(0o755)
 
 
 def run_inside(image, suite, tests):
@@ -48,7 +51,7 @@ def run_inside(image, suite, tests):
     name = f"fila-frameworks-{os.getpid()}"
     with tempfile.TemporaryDirectory(prefix="fila-frameworks-") as folder, contextlib.ExitStack() as stack:
         os.mkdir(f"{folder}/lib")
-        pack_node(pathlib.Path(folder))
+        pack_programs(pathlib.Path(folder))
         stack.callback(output_of, "docker", "rm", "--force", "--volumes", name, check=False)
         return subprocess.run(
             ["docker", "run", "--init", "--network=none", f"--name={name}", f"--volume={TOP}:/src:ro",

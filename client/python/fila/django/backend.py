@@ -19,11 +19,13 @@ from fila._worker import Worker, worker
 from fila.client import Client
 from fila.django import _declared, _records, _results, _running
 from fila.django._api import backends, base, exceptions, signals
-from fila.errors import Denied, NotFound
+from fila.django._outbox import Outbox, OutboxOfTests
+from fila.errors import Denied, NotFound, Unavailable
 from fila.tasks import Label, NewTask, Seconds, Task, _Unset, encode, new_task
 from fila.v1 import admin_pb2
 
-_OPTIONS = ("SERVERS", "TIMEOUT", "TLS_CA", "TLS_CERT", "TLS_KEY", "TOKEN_FILE", "HOOKS", "PREFIX")
+_OWN_OPTIONS = ("PREFIX", "OUTBOX")  # the others are the client's
+_OPTIONS = ("SERVERS", "TIMEOUT", "TLS_CA", "TLS_CERT", "TLS_KEY", "TOKEN_FILE", "HOOKS", *_OWN_OPTIONS)
 _NAMES_MOST = 1000  # with QUEUES = [], a program can make up any number of them
 
 
@@ -58,7 +60,8 @@ class Backend(backends.BaseTaskBackend):  # type: ignore[misc, name-defined]
     """Supports priorities, run_after, async tasks and results. It connects at its first call.
 
     Its OPTIONS are the arguments of fila.Client in upper case, such as SERVERS and TOKEN_FILE. HOOKS can have dotted
-    paths of classes. PREFIX goes before the name of each queue.
+    paths of classes. PREFIX goes before the name of each queue. OUTBOX is the alias of a PostgreSQL database, or True
+    for "default": tasks are then written to its table fila_outbox, in its current transaction.
     """
 
     supports_defer = supports_async_task = supports_get_result = supports_priority = True  # all of Django's features
@@ -89,7 +92,8 @@ class Backend(backends.BaseTaskBackend):  # type: ignore[misc, name-defined]
             self._names.add(task.queue_name)
 
     def enqueue(self, task: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
-        """Returns when a majority of the nodes has the task on disk. Raises a fila.Error otherwise."""
+        """Returns when a majority of the nodes has the task on disk. Raises a fila.Error otherwise. With OUTBOX,
+        it only writes the row."""
         self.validate_task(task)
         options: Dict[str, Any] = dict(getattr(task, "fila_options", ()))
         chosen_id = _arguments.label("id", options.pop("id", ""))
@@ -104,9 +108,12 @@ class Backend(backends.BaseTaskBackend):  # type: ignore[misc, name-defined]
                   "queue_name": task.queue_name, "priority": task.priority}
         if task.run_after and not chosen_id:
             record["run_after"] = task.run_after.isoformat()
-        self.client.enqueue(self.queue(task.queue_name), NewTask(
-            _records.encode(record), task_id, {"task": task.module_path}, at=task.run_after,
-            priority=_records.priority_of(task.priority), **options))
+        new = NewTask(_records.encode(record), task_id, {"task": task.module_path}, at=task.run_after,
+                      priority=_records.priority_of(task.priority), **options)
+        if outbox := self._outbox:
+            outbox.add(self.client, self.queue(task.queue_name), new)
+        else:
+            self.client.enqueue(self.queue(task.queue_name), new)
         signals.task_enqueued.send_robust(type(self), task_result=_results.update(result, enqueued_at=timezone.now()))
         return result
 
@@ -117,7 +124,7 @@ class Backend(backends.BaseTaskBackend):  # type: ignore[misc, name-defined]
         name = next((each for each in self._queues() if queue_name(each) == short_name), "")
         with contextlib.suppress(NotFound):
             if name or (not self.queues and short_name and queue_name(short_name) == short_name):
-                found = self._look_up(self.queue(name or short_name), str(result_id))
+                found = self._find(self.queue(name or short_name), str(result_id))
                 record = _records.decode(found.result) or {}
                 record.update(_records.decode(found.payload) or {})
                 task = _declared.find(record["task"]) if record else _declared_with(path_hash)
@@ -143,13 +150,32 @@ class Backend(backends.BaseTaskBackend):  # type: ignore[misc, name-defined]
         options = {**self.options, **test_options[-1]} if test_options else self.options
         key = repr((self.alias, options))
         if key not in _shared:
-            arguments = {name.lower(): value for name, value in options.items() if name != "PREFIX"}
+            arguments = {name.lower(): value for name, value in options.items() if name not in _OWN_OPTIONS}
             hooks = [import_string(hook)() if isinstance(hook, str) else hook for hook in arguments.pop("hooks", ())]
             _shared.setdefault(key, _Shared(_Client(hooks=hooks, **arguments)))
         return _shared[key]
 
+    @property
+    def _outbox(self) -> Optional[Outbox]:
+        database = self.options.get("OUTBOX")
+        return (OutboxOfTests if test_options else Outbox)(database) if database else None
+
     def _queues(self) -> List[str]:
         return sorted(self.queues or self._names)
+
+    def _find(self, queue: str, task_id: str) -> Any:
+        """The cluster comes first, because a row can outlast its task's start, and the table has no index for ids."""
+        try:
+            return self._look_up(queue, task_id)
+        except (NotFound, Unavailable) as error:
+            if not self._outbox:
+                raise
+            if row := self._outbox.find(queue, task_id):
+                return row
+            if isinstance(error, Unavailable):
+                raise
+        # The relay may have moved it between the two looks. It deletes a row only after the cluster has the task.
+        return self._look_up(queue, task_id)
 
     def _look_up(self, queue: str, task_id: str) -> Any:
         if queue not in self._shared.status_only:
