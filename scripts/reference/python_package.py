@@ -113,8 +113,10 @@ def methods_of(module: Module, kind: ast.ClassDef) -> dict[str, Function]:
     """With those of private base classes, which get no section of their own."""
     methods = {}
     for name in map(ast.unparse, kind.bases):
-        if name.startswith("_") and isinstance(base := module.definitions[name], ast.ClassDef):
-            methods.update(methods_of(module, base))
+        if name.startswith("_"):
+            home = module if name in module.definitions else Module(module.origins[name])
+            if isinstance(base := home.definitions[name], ast.ClassDef):
+                methods.update(methods_of(home, base))
     return methods | {node.name: node for node in kind.body if isinstance(node, FUNCTIONS)}
 
 
@@ -159,7 +161,8 @@ def section(module: Module, name: str) -> str:
     parts = [f"### `{name}`", described(name, docstring(node))]
     if name in WITHOUT_MEMBERS:
         return blocks(*parts)
-    bases = [f"`{base}`" for base in map(ast.unparse, node.bases) if not module.origins.get(base, base).startswith("_")]
+    bases = [f"`{base}`" for base in map(ast.unparse, node.bases)
+             if not (base.startswith("_") or module.origins.get(base, "").startswith("_"))]
     if bases:
         parts.append(f"A subclass of {' and '.join(bases)}.")
     methods = methods_of(module, node)

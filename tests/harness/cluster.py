@@ -81,6 +81,19 @@ class Cluster(fila.testing.Cluster):
         if not self.keep:
             super().close()
 
+    def _end_nodes(self):
+        """close() has killed them."""
+
+    def _log(self, node):
+        return os.path.join(self._folder, f"{node}.log")
+
+    def _start(self, node, command, environment):
+        """Without the shell that fila.testing puts around a node, so that tests can signal and inspect it."""
+        with open(self._log(node), "ab") as log:
+            self._processes[node] = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                                     env=environment)
+        return self._processes[node]
+
     def _collect_reports(self, path):
         """A test can pass although a sanitizer has ended one of its nodes."""
         with open(path, "a") as reports:

@@ -197,7 +197,8 @@ class PythonTesting(unittest.TestCase):
             import fila.testing, os
             with fila.testing.Cluster() as cluster:
                 assert cluster.client.enqueue("mail", "x", id="one").task_id == "one"
-                print(os.readlink(f"/proc/{cluster._processes[1].pid}/exe"), end="")"""
+                shell = open(f"/proc/{cluster._processes[1].pid}/cmdline").read().split("\\0")
+                print(os.path.realpath(shell[shell.index("--id") - 1]), end="")"""
         return pathlib.Path(run(sys.executable, "-B", "-c", program, cwd=WORK.name, env=environment))
 
     def test_takes_the_filad_of_its_archive_before_that_on_the_path(self):

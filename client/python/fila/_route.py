@@ -33,6 +33,7 @@ class Route:
 
     def __init__(self, given: Sequence[str]) -> None:
         self.node = ""  # the one that is asked: the leader, if it can be reached
+        self.only_cluster = ""  # for fila.testing: any other refuses the calls, even at a given address
         self._given = tuple(given)
         self._roster = Roster()
         self._source = self._given[0]  # the given address that has reported the cluster
@@ -53,7 +54,7 @@ class Route:
     def cluster_for(self, node: str) -> str:
         """The cluster that the node must belong to. Empty for a given address that may get a new one unnoticed."""
         is_checked = self._roster.changed_at or (self._compares and len(self._roster.voters) > 1)
-        return self._roster.cluster if is_checked or node not in self._given else ""
+        return self.only_cluster or (self._roster.cluster if is_checked or node not in self._given else "")
 
     def answered(self, leader: str) -> None:
         self._leader = leader or self._leader

@@ -1,4 +1,4 @@
-"""Runs waiting tasks in the calling thread, for fila.testing."""
+"""Lists waiting tasks, and runs them in the calling thread, for fila.testing."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import contextlib
 import inspect
 import math
 import sys
-from typing import Any, Callable, List, Optional, Sequence
+from typing import Any, Callable, Iterator, List, Optional, Sequence
 
 from fila import _checkpoints
 from fila._contexts import own_context
@@ -20,6 +20,18 @@ from fila.v1 import admin_pb2, queue_pb2
 
 LEASE_SECONDS = 12 * 3600  # nothing extends it, and a handler may stand in a debugger
 RETRY_SECONDS = 24 * 3600  # so that the speed of a test does not decide whether a failed task runs again
+
+
+def unfinished(client: Client, queue: str) -> Iterator[admin_pb2.ListedTask]:
+    request = admin_pb2.ListTasksRequest(queue=queue, with_payload=True, page_size=1000)
+    request.filter.states[:] = admin_pb2.TASK_STATE_READY, admin_pb2.TASK_STATE_DELAYED, admin_pb2.TASK_STATE_LEASED
+    with contextlib.suppress(NotFound):
+        while True:
+            page = client.call(request)
+            yield from page.tasks
+            if not page.next_page_token:
+                return
+            request.page_token = page.next_page_token
 
 
 def end_delays(client: Client, queue: str) -> None:
@@ -73,6 +85,7 @@ def _run(client: Client, worker: Worker, task: Task) -> None:
         failure = after_failure(task, error)
         if isinstance(failure, queue_pb2.NackRequest) and not failure.reject:
             failure.delay.CopyFrom(duration(max(failure.delay.seconds, RETRY_SECONDS)))
+            failure.backoff = False  # or the queue's backoff would replace that delay
         _settle(client, task, failure, error)
         raise
     client.call(settlement)

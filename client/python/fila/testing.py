@@ -1,4 +1,4 @@
-"""Real nodes for your tests, on free ports of this machine. It needs the program filad.
+"""Real nodes for your tests, on free ports of this machine. It needs the program filad, or Docker.
 
     @pytest.fixture
     def cluster():
@@ -16,41 +16,58 @@ import os
 import random
 import shutil
 import socket
-import subprocess
 import tempfile
 import time
-from typing import Any, Callable, Dict, List, Optional, Sequence, Union
+from dataclasses import dataclass, field
+from datetime import timezone
+from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple, Union
 
-from fila import _clock, _hooked, _waiting
+from fila import _clock, _hooked, _throwaway, _waiting
 from fila._worker import Worker, worker_of
 from fila.client import Client
 from fila.errors import NotFound, Unavailable
 from fila.hooks import Hook
+from fila.tasks import NewTask, _Body
 from fila.v1 import admin_pb2, cluster_pb2
 
-PATIENCE_SECONDS = 120.0
+PATIENCE_SECONDS = _throwaway.PATIENCE_SECONDS
 STARTS_MOST = 5  # another program can take a port between our check and the node's start
 PORTS = range(20000, 32000)  # below those that the kernel gives to outgoing connections
+IDS_IN_DOCKER = range(1000, 1_000_000)  # a random one shows that the node at Docker's port is ours
+
+
+@dataclass(frozen=True)
+class EnqueuedTask(NewTask, _Body):
+    """A task in a queue. `text` and `json()` decode its payload. While it is delayed, it has both `at` and `delay`,
+    which counts from its enqueue. It has no max_delay and no trace context."""
+
+    payload: bytes = field()  # as enqueued
 
 
 class Cluster:
     """Starts the nodes, numbered from 1, and returns when one leads. close() ends them and deletes their data; so does
-    the end of a `with` block or of the program. The attribute `client` is a fila.Client for them.
+    the end of a `with` block or of the program, even by SIGKILL. The attribute `client` is a fila.Client for them.
+    Without a filad, it runs one node in Docker.
 
     filad: the program; by default $FILAD, that of the release archive that this package is in, or `filad` in $PATH
     flags: for every node, such as ["--max_attempts", "3"]
+    image: use Docker with this image, even if there is a filad; by default $FILA_IMAGE, or `fila`. It is never pulled
     """
 
     def __init__(self, nodes: int = 1, *, filad: Union[str, "os.PathLike[str]", None] = None,
-                 flags: Sequence[str] = ()) -> None:
+                 flags: Sequence[str] = (), image: Optional[str] = None) -> None:
         if nodes not in (1, 3, 5):
             raise ValueError(f"nodes must be 1, 3 or 5, not {nodes!r}")
         if isinstance(flags, str):
             raise TypeError("flags must be a list of words, not a str")
-        self._command = [_find(filad), *flags]
+        program, self._image = _choose(filad, image)
+        if nodes > 1:
+            self._need_filad(f"a cluster of {nodes} nodes")
+        self._command = [program, *flags]
         self._nodes = range(1, nodes + 1)
         self._owner = os.getpid()
-        self._processes: Dict[int, "subprocess.Popen[bytes]"] = {}
+        self._processes: Dict[int, _throwaway.Process] = {}
+        self._id_in_docker = 0
         self._begin()
 
     @property
@@ -72,6 +89,11 @@ class Cluster:
             time.sleep(0.02)
         raise TimeoutError(f"no node leads after {PATIENCE_SECONDS:g} s; these run: {sorted(self._processes)}")
 
+    def enqueued(self, queue: str) -> List[EnqueuedTask]:
+        """The queue's ready, delayed and running tasks, in the order in which they were added. It changes nothing."""
+        self._check_running()
+        return [_enqueued_task(listed) for listed in _waiting.unfinished(self.client, queue)]
+
     def run_tasks(self, *workers: Callable[..., object], delayed: bool = False, hooks: Sequence[Hook] = ()) -> int:
         """Runs the ready tasks of these workers in the calling thread, one at a time, and also those that they add.
         Returns how many have run. A handler's exception ends the call and reaches the test; so do Retry, Later and
@@ -84,12 +106,14 @@ class Cluster:
         found = [*(_hooked.worker(_hooked.checked(hooks), worker_of(each)) for each in workers), *self._own_workers()]
         if not found:
             raise TypeError("run_tasks() takes functions that are decorated with @fila.worker(QUEUE)")
+        self._check_running()
         for worker in found if delayed else ():
             _waiting.end_delays(self.client, worker.queue)
         return _waiting.run_ready(self.client, found)
 
     def clear(self) -> None:
         """Deletes all schedules and sets, and all queues with their tasks and settings. For tests that share nodes."""
+        self._check_running()
         for schedule in self.client.list_schedules():
             self.client.delete_schedule(schedule.name)
         for each in self.client.list_sets():
@@ -100,21 +124,18 @@ class Cluster:
                     self.client.call(admin_pb2.DeleteQueueRequest(queue=queue.queue, force=True))
 
     def kill(self, node: int) -> None:
-        """Ends a node with SIGKILL. It keeps its data."""
+        """Ends a node with SIGKILL. It keeps its data. Not with Docker."""
+        self._need_filad("kill()")
         if node not in self._processes:
             raise ValueError(f"node {node!r} does not run")
-        process = self._processes.pop(node)
-        process.kill()
-        process.wait()
+        self._processes.pop(node).end()
 
     def restart(self, node: int) -> None:
-        """Starts a node that was killed."""
+        """Starts a node that was killed. Not with Docker."""
+        self._need_filad("restart()")
         if node not in self._nodes or node in self._processes:
             raise ValueError(f"node {node!r} was not killed")
-        # As variables, so that flags can override them. Those of the caller are meant for another cluster.
-        environment = {name: value for name, value in os.environ.items() if not name.startswith("FILA_")}
-        environment.update(FILA_JSON_PORT="0", FILA_MIN_FREE_DISK="0B")
-        self._start(node, [*self._command, *self._place(node)], environment)
+        self._processes[node] = _throwaway.start_here([*self._command, *self._place(node)], self._folder)
 
     def close(self) -> None:
         """Ends the nodes and deletes their data. Can be repeated."""
@@ -122,8 +143,7 @@ class Cluster:
             return
         atexit.unregister(self.close)
         self.client.close()
-        for node in list(self._processes):
-            self.kill(node)
+        self._end_nodes()
         shutil.rmtree(self._folder, ignore_errors=True)
 
     def __enter__(self) -> Cluster:
@@ -137,10 +157,10 @@ class Cluster:
 
     def _begin(self) -> None:
         for starts_left in reversed(range(STARTS_MOST)):
-            ports = _free_ports(2 * len(self._nodes))
+            ports = self._start_in_docker() if self._image else _free_ports(2 * len(self._nodes))
             self._prepare(ports, ports[::-1])
             try:
-                for node in self._nodes:
+                for node in () if self._image else self._nodes:
                     self.restart(node)
                 self.leader()
                 return
@@ -149,11 +169,31 @@ class Cluster:
                 if not (starts_left and "in use" in str(error)):
                     raise
 
+    def _start_in_docker(self) -> List[int]:
+        self._id_in_docker = random.SystemRandom().choice(IDS_IN_DOCKER)
+        command = [*self._command, "--id", str(self._id_in_docker)]
+        self._processes[1], ports = _throwaway.start_in_docker(command, self._image)
+        return ports
+
+    def _end_nodes(self) -> None:
+        while self._processes:
+            self._processes.popitem()[1].end()
+
+    def _need_filad(self, what: str) -> None:
+        if self._image:
+            raise FileNotFoundError(f"{what} needs the program filad on this machine; set FILAD to its path. "
+                                    "In Docker, fila.testing runs one node, which can't be restarted")
+
+    def _check_running(self) -> None:
+        """Only spares a long wait. It is the cluster's id that keeps the client from a port's next owner."""
+        if os.getpid() == self._owner and all(process.poll() is not None for process in self._processes.values()):
+            raise RuntimeError("no node of this test cluster runs")
+
     def _prepare(self, ports: Sequence[int], http_ports: Sequence[int], folder: Optional[str] = None) -> None:
         self._ports = dict(zip(self._nodes, ports))
         self._http_ports = dict(zip(self._nodes, http_ports))
         self.client = _plain_client(self.servers, PATIENCE_SECONDS)
-        self._folder = folder or tempfile.mkdtemp(prefix="fila-testing-")
+        self._folder = folder or ("" if self._image else tempfile.mkdtemp(prefix="fila-testing-"))
         atexit.register(self.close)
 
     def _place(self, node: int) -> List[str]:
@@ -162,30 +202,26 @@ class Cluster:
         return ["--id", str(node), "--port", str(self._ports[node]), "--peers", peers,
                 "--http_port", str(self._http_ports[node]), "--data_dir", os.path.join(self._folder, str(node))]
 
-    def _start(self, node: int, command: List[str], environment: Dict[str, str]) -> "subprocess.Popen[bytes]":
-        with open(self._log(node), "ab") as log:
-            self._processes[node] = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                                     env=environment)
-        return self._processes[node]
-
     def _address(self, node: int) -> str:
         return f"127.0.0.1:{self._ports[node]}"
 
-    def _log(self, node: int) -> str:
-        return os.path.join(self._folder, f"{node}.log")
-
     def _leads(self, node: int) -> bool:
-        """Waits until the node answers, so that a node that can't start is noticed."""
-        until = _clock.now() + PATIENCE_SECONDS
-        while self._processes[node].poll() is None:
+        """Waits until the node answers, so that a node that can't start is noticed. Ties the client to its cluster."""
+        process, until = self._processes[node], _clock.now() + PATIENCE_SECONDS
+        while process.poll() is None:
             if _clock.now() > until:
-                raise TimeoutError(f"node {node} does not answer after {PATIENCE_SECONDS:g} s")
+                hint = "; Docker must run on this machine" if self._image else ""
+                raise TimeoutError(f"node {node} does not answer after {PATIENCE_SECONDS:g} s{hint}")
+            if not (self._image or process.has_its_ports()):
+                time.sleep(0.01)
+                continue
             with contextlib.suppress(Unavailable), _plain_client(self._address(node), 0.9) as client:
-                status = client.call(cluster_pb2.GetClusterStatusRequest())
-                return bool(status.node_id == status.leader_id == node)
-        with open(self._log(node), errors="replace") as log:
-            last_words = "".join(log.readlines()[-5:]).strip()
-        raise RuntimeError(f"node {node} has ended with code {self._processes[node].returncode}: {last_words}")
+                status, route = client.call(cluster_pb2.GetClusterStatusRequest()), self.client._calls._route
+                leads = status.node_id == status.leader_id == (self._id_in_docker or node) and process.poll() is None
+                if leads and not route.only_cluster:
+                    route.only_cluster = status.cluster_id
+                return bool(leads)
+        raise RuntimeError(f"node {node} has ended with code {process.returncode}: {process.last_words()}")
 
 
 class DjangoCluster(Cluster):
@@ -213,6 +249,18 @@ class DjangoCluster(Cluster):
         return _testing.workers()
 
 
+def _enqueued_task(listed: admin_pb2.ListedTask) -> EnqueuedTask:
+    task = listed.task
+    added, due, expiry = (time.ToDatetime().replace(tzinfo=timezone.utc)
+                          for time in (task.enqueue_time, task.due_time, task.expire_time))
+    is_delayed = task.state == admin_pb2.TASK_STATE_DELAYED
+    return EnqueuedTask(
+        listed.payload, task.task_id, dict(listed.headers), priority=task.priority, group=task.group, set=task.set,
+        delay=(due - added).total_seconds() if is_delayed else 0.0, at=due if is_delayed else None,
+        ttl=(expiry - added).total_seconds() if task.HasField("expire_time") else None,
+        time_limit=task.time_limit.ToTimedelta().total_seconds() or None, replace_key=task.replace_key)
+
+
 def _plain_client(servers: str, timeout: float) -> Client:
     """Ignores the certificates and the token that the environment names."""
     return Client(servers, timeout=timeout, tls_ca="", tls_cert="", tls_key="", token_file="")
@@ -225,14 +273,20 @@ def _filad_of_archive() -> Optional[str]:
     return shutil.which(os.path.join(top, "bin/filad")) if is_archive else None
 
 
-def _find(filad: Union[str, "os.PathLike[str]", None]) -> str:
-    wanted = os.fspath(filad or os.environ.get("FILAD") or _filad_of_archive() or "filad")
-    found = shutil.which(wanted)
-    if found is None:
-        raise FileNotFoundError(f"fila.testing can't find the program {wanted}. Install Fila's server, or set FILAD to "
-                                "the path of filad: bin/filad in the release archive, or build/release/bin/filad, "
-                                "which ./run-local.sh builds in a clone")
-    return os.path.abspath(found)
+def _choose(filad: Union[str, "os.PathLike[str]", None], image: Optional[str]) -> Tuple[str, str]:
+    """The program, and the image that has it; no image if it is on this machine."""
+    if filad and image:
+        raise ValueError("give filad or image, not both")
+    if image:
+        return "filad", image
+    named = os.fspath(filad or os.environ.get("FILAD") or _filad_of_archive() or "")
+    if found := shutil.which(named or "filad"):
+        return os.path.abspath(found), ""
+    if not named and shutil.which("docker"):
+        return "filad", os.environ.get("FILA_IMAGE") or "fila"
+    raise FileNotFoundError(f"fila.testing can't find the program {named or 'filad, nor docker. Install Docker'}. "
+                            "On Linux, you can install Fila's server, or set FILAD to the path of filad: bin/filad in "
+                            "the release archive, or build/release/bin/filad, which ./run-local.sh builds in a clone")
 
 
 def _free_ports(count: int) -> List[int]:
