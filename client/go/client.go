@@ -59,20 +59,22 @@ type Client struct {
 
 // Dial returns a client. It reads the files in config, but connects only when the first call needs it. So it succeeds
 // even if no node is running.
-func Dial(config Config) (*Client, error) {
+func Dial(config Config) (*Client, error) { return connect(config, os.Getenv) }
+
+func connect(config Config, getenv func(string) string) (*Client, error) {
 	list := strings.Join(config.Servers, ",")
 	if len(config.Servers) == 0 {
-		list = cmp.Or(os.Getenv("FILA_SERVERS"), localServers)
+		list = cmp.Or(getenv("FILA_SERVERS"), localServers)
 	}
 	servers, err := parseServers(list)
 	if err != nil {
 		return nil, err
 	}
 	files := securityFiles{
-		ca:    cmp.Or(config.TLSCA, os.Getenv("FILA_CLIENT_TLS_CA")),
-		cert:  cmp.Or(config.TLSCert, os.Getenv("FILA_CLIENT_TLS_CERT")),
-		key:   cmp.Or(config.TLSKey, os.Getenv("FILA_CLIENT_TLS_KEY")),
-		token: cmp.Or(config.TokenFile, os.Getenv("FILA_CLIENT_TOKEN_FILE")),
+		ca:    cmp.Or(config.TLSCA, getenv("FILA_CLIENT_TLS_CA")),
+		cert:  cmp.Or(config.TLSCert, getenv("FILA_CLIENT_TLS_CERT")),
+		key:   cmp.Or(config.TLSKey, getenv("FILA_CLIENT_TLS_KEY")),
+		token: cmp.Or(config.TokenFile, getenv("FILA_CLIENT_TOKEN_FILE")),
 	}
 	security, err := openSecurity(files)
 	if err != nil {

@@ -1,6 +1,7 @@
 package fila
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -23,6 +24,7 @@ var (
 type cluster struct {
 	security *security
 	given    int             // how many of the first nodes the user gave
+	only     string          // for filatest: the id of the one cluster that may serve, even at a given address
 	open     context.Context // ends when the client is closed
 	end      context.CancelFunc
 	watching sync.Once
@@ -52,10 +54,11 @@ type target struct {
 }
 
 func (t target) nameCluster(ctx context.Context) context.Context {
-	if t.clusterID == "" {
+	id := cmp.Or(t.cluster.only, t.clusterID)
+	if id == "" {
 		return ctx
 	}
-	return metadata.AppendToOutgoingContext(ctx, "fila-cluster", t.clusterID)
+	return metadata.AppendToOutgoingContext(ctx, "fila-cluster", id)
 }
 
 func newCluster(servers []string, security *security) (*cluster, error) {

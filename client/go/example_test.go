@@ -305,7 +305,7 @@ func TestTheTutorialShowsTestedCode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, tested := read("../../docs/clients/go.md"), read("example_test.go")
+	page, tested := read("../../docs/clients/go.md"), read("example_test.go")+read("filatest/filatest_test.go")
 	for _, path := range programs {
 		if !strings.Contains(page, "```go\n"+read(path)+"```") {
 			t.Errorf("the tutorial does not show all of %s", path)
