@@ -42,6 +42,8 @@ export class Node {
 }
 
 export class Cluster {
+  /** For testing.ts: the id of the one cluster that may serve, even at a given address. */
+  only = "";
   private readonly nodes = new Map<string, Node>();
   private readonly given: Node[];
   private known?: NodeStatus;  // the newest word on the voters of the cluster that it believes in
@@ -61,7 +63,7 @@ export class Cluster {
   }
 
   get id(): string {
-    return this.known?.cluster_id ?? "";
+    return this.only || (this.known?.cluster_id ?? "");
   }
 
   get isReachable(): boolean {

@@ -4,7 +4,7 @@ import {AsyncResource} from "node:async_hooks";
 import {setMaxListeners} from "node:events";
 
 import {Attempt, Surroundings} from "./attempt.js";
-import type {Calls} from "./calls.js";
+import type {Calls, Logger} from "./calls.js";
 import {closed} from "./cluster.js";
 import type {ResumableHandler} from "./delivery.js";
 import {Format, millisecondsIn} from "./encoding.js";
@@ -278,24 +278,12 @@ export class Worker {
     this.owesStart = false;
     const limit = leased.time_limit && millisecondsIn(leased.time_limit);
     if (limit && limit < 2 ** 31) running.timer = after(since + limit - now(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
-    this.handle(attempt).then(
+    runHandler(attempt, this.handler, this.client.hooks, this.surroundings.logger).then(
       (value) => this.finish(running, () => attempt.succeeded(value)),
       async (error) => {
         if (attempt.saving) await attempt.saving;
         this.finish(running, () => running.state === "hurried" ? attempt.returned({reason: "the worker was stopped"}) : attempt.failed(error));
       });
-  }
-
-  private async handle(attempt: Attempt): Promise<unknown> {
-    const hooks = this.client.hooks, outer = hooks.filter((hook) => hook.aroundHandler);
-    const inner = async () => {
-      const value = await this.handler(attempt), next = attempt.takeNext();
-      if (!outer.length) attempt.takeResult(value);  // otherwise the hooks can still change it
-      if (next.length) await aroundEnqueue(hooks, this.surroundings.logger, next, async () => undefined);
-      return value;
-    };
-    attempt.readPayload();
-    return around(outer.map((hook) => (next) => hook.aroundHandler?.(attempt, next)), inner);
   }
 
   private finish(running: Running, decide: () => Outcome): void {
@@ -334,3 +322,16 @@ export class Worker {
   }
 }
 limitArguments(Worker.prototype, {stop: 0}, (worker) => worker["client"].calls);
+
+/** @internal Calls the handler inside the hooks. */
+export async function runHandler(attempt: Attempt, handler: Handler<unknown, unknown>, hooks: readonly Hook[], logger: Logger): Promise<unknown> {
+  const outer = hooks.filter((hook) => hook.aroundHandler);
+  const inner = async () => {
+    const value = await handler(attempt), next = attempt.takeNext();
+    if (!outer.length) attempt.takeResult(value);  // otherwise the hooks can still change it
+    if (next.length) await aroundEnqueue(hooks, logger, next, async () => undefined);
+    return value;
+  };
+  attempt.readPayload();
+  return around(outer.map((hook) => (next) => hook.aroundHandler?.(attempt, next)), inner);
+}

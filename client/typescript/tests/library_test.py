@@ -40,7 +40,7 @@ def addresses(cluster):
 
 
 def node(*arguments, cluster=NODE):
-    environment = own_environment() | {"FILA_HTTP_SERVERS": ",".join(addresses(cluster))}
+    environment = own_environment() | {"FILA_HTTP_SERVERS": ",".join(addresses(cluster)), "FILAD": str(FILAD)}
     return output_of(need("node"), *arguments, cwd=FOLDER, env=environment)
 
 

@@ -1,0 +1,59 @@
+// Runs one task for testing.ts, with the parts of a worker but without its keeper.
+
+import {AsyncResource} from "node:async_hooks";
+
+import {Attempt} from "./attempt.js";
+import type {Calls} from "./calls.js";
+import type {Handler} from "./delivery.js";
+import {durationOf, millisecondsIn} from "./encoding.js";
+import {newId} from "./ids.js";
+import type {Queue} from "./index.js";
+import {Leased, Outcome, sharedCells} from "./keeper_messages.js";
+import type {Producer} from "./producer.js";
+import {Settler} from "./settler.js";
+import {after, cancel} from "./timers.js";
+import {runHandler} from "./worker.js";
+
+const LEASE = 12 * 3600 * 1000;  // nothing extends it, and a handler may stand in a debugger
+const RETRY = 24 * 3600 * 1000;  // so that the speed of a test does not decide whether a failed task runs again
+
+/** Returns whether a task was ready. It comes through `calls`; the queue's own client only lends its hooks and its logger. */
+export async function runNext(calls: Calls, queue: Queue, handler: Handler<unknown, unknown>): Promise<boolean> {
+  const {tasks: [leased]} = await calls.call<{tasks: Leased[]}>("POST", `queues/${queue.name}/tasks:dequeue?payloads=text`,
+    {lease_duration: durationOf("lease", LEASE), worker_id: "test", request_id: newId()});
+  if (!leased) return false;
+  const {hooks, calls: {logger, complain}} = queue["client"] as Producer;
+  const attempt = new Attempt(leased, {queue: queue.name, format: queue.format, logger, complain, report: () => undefined});
+  const limit = millisecondsIn(leased.time_limit), errors: unknown[] = [];
+  const expire = () => attempt.abort(new Error(`task ${attempt.id} has exceeded its time limit of ${limit / 1000} s`));
+  const timer = limit ? after(limit, expire) : undefined;
+  const outcome = await new AsyncResource("FilaTask").runInAsyncScope(() => runHandler(attempt, handler, hooks, logger)).then(
+    (value) => attempt.succeeded(value),
+    (error) => {
+      errors.push(error);
+      return attempt.failed(error);
+    });
+  cancel(timer);
+  if (outcome.kind === "failed" && !outcome.nack.reject) {
+    Object.assign(outcome.nack, {delay: durationOf("delay", Math.max(millisecondsIn(outcome.nack.delay), RETRY)), backoff: false});
+  }
+  const problem = await settle(calls, queue.name, leased, outcome);
+  attempt.signal.throwIfAborted();
+  if (errors.length) throw errors[0];
+  if (outcome.kind === "failed") throw new Error(`task ${attempt.id} was handled, but ${outcome.nack.reason}`);
+  if (problem) throw new Error(problem);
+  return true;
+}
+
+/** Returns the first problem that a worker would log. As a stopping one, it does not wait for room in a full queue. */
+async function settle(calls: Calls, queue: string, {task_id: id, lease_token: token}: Leased, outcome: Outcome): Promise<string | undefined> {
+  const problems: string[] = [], note = (text: string) => void problems.push(text);
+  const watched = {call: calls.call.bind(calls), logger: {warn: note, error: note}} as unknown as Calls;
+  const lease = {id, token, claims: sharedCells(1), index: 0, beginBy: Infinity, due: Infinity, until: Infinity, isSettling: false};
+  const stopping = new AbortController();
+  stopping.abort();
+  const settler = new Settler(watched, queue, new Map([[token, lease]]), stopping.signal);
+  settler.add([outcome]);
+  await settler.finish(calls.timeout);
+  return problems[0];
+}
