@@ -65,8 +65,9 @@ class Process(subprocess.Popen):  # type: ignore[type-arg]
             self.stdin.close()
 
     def has_its_ports(self) -> bool:
-        """Until then, another program can answer there. Only for a node on this machine."""
-        return b" node_started " in os.pread(self._log.fileno(), 1 << 20, 0)
+        """Until then, another program can answer there, and a failed connection can make grpcio 1.51 hang a fork.
+        Windows can't look, but has neither forks nor a filad."""
+        return not hasattr(os, "pread") or b" node_started " in os.pread(self._log.fileno(), 1 << 20, 0)
 
     def last_words(self) -> str:
         """Only after its end, because it shares the file's position."""

@@ -212,7 +212,7 @@ class Cluster:
             if _clock.now() > until:
                 hint = "; Docker must run on this machine" if self._image else ""
                 raise TimeoutError(f"node {node} does not answer after {PATIENCE_SECONDS:g} s{hint}")
-            if not (self._image or process.has_its_ports()):
+            if not process.has_its_ports():
                 time.sleep(0.01)
                 continue
             with contextlib.suppress(Unavailable), _plain_client(self._address(node), 0.9) as client:
