@@ -92,6 +92,7 @@ class Cluster:
     def enqueued(self, queue: str) -> List[EnqueuedTask]:
         """The queue's ready, delayed and running tasks, in the order in which they were added. It changes nothing."""
         self._check_running()
+        _waiting.send_held()
         return [_enqueued_task(listed) for listed in _waiting.unfinished(self.client, queue)]
 
     def run_tasks(self, *workers: Callable[..., object], delayed: bool = False, hooks: Sequence[Hook] = ()) -> int:
@@ -114,6 +115,7 @@ class Cluster:
     def clear(self) -> None:
         """Deletes all schedules and sets, and all queues with their tasks and settings. For tests that share nodes."""
         self._check_running()
+        _waiting.send_held()
         for schedule in self.client.list_schedules():
             self.client.delete_schedule(schedule.name)
         for each in self.client.list_sets():

@@ -657,6 +657,13 @@ class Testing(Case):
         shop.echo.enqueue()
         self.assertEqual(run_elsewhere(), 1)
 
+    def test_an_outbox_is_listed_and_cleared(self):
+        with with_tasks(OUTBOX=True), self.uncommitted():
+            shop.echo.enqueue("cleared")
+            self.own.clear()
+            result = shop.echo.enqueue("listed")
+            self.assertEqual([task.id for task in self.own.enqueued("default")], [result.id])
+
     def test_overridden_settings_still_use_its_node_and_their_hooks_run(self):
         with with_tasks(PREFIX="other-", HOOKS=["shop.hooks.Counting"]):
             shop.echo.enqueue()
