@@ -4,7 +4,7 @@ import {AsyncResource} from "node:async_hooks";
 
 import {Attempt} from "./attempt.js";
 import type {Calls} from "./calls.js";
-import type {Handler} from "./delivery.js";
+import type {ResumableHandler} from "./delivery.js";
 import {durationOf, millisecondsIn} from "./encoding.js";
 import {newId} from "./ids.js";
 import type {Queue} from "./index.js";
@@ -18,19 +18,21 @@ const LEASE = 12 * 3600 * 1000;  // nothing extends it, and a handler may stand 
 const RETRY = 24 * 3600 * 1000;  // so that the speed of a test does not decide whether a failed task runs again
 
 /** Returns whether a task was ready. It comes through `calls`; the queue's own client only lends its hooks and its logger. */
-export async function runNext(calls: Calls, queue: Queue, handler: Handler<unknown, unknown>): Promise<boolean> {
+export async function runNext(calls: Calls, queue: Queue, handler: ResumableHandler<unknown, unknown>): Promise<boolean> {
   const {tasks: [leased]} = await calls.call<{tasks: Leased[]}>("POST", `queues/${queue.name}/tasks:dequeue?payloads=text`,
     {lease_duration: durationOf("lease", LEASE), worker_id: "test", request_id: newId()});
   if (!leased) return false;
   const {hooks, calls: {logger, complain}} = queue["client"] as Producer;
-  const attempt = new Attempt(leased, {queue: queue.name, format: queue.format, logger, complain, report: () => undefined});
+  const stopping = new AbortController().signal;
+  const attempt = new Attempt(leased, {queue: queue.name, format: queue.format, calls, stopping, logger, complain, report: () => undefined});
   const limit = millisecondsIn(leased.time_limit), errors: unknown[] = [];
   const expire = () => attempt.abort(new Error(`task ${attempt.id} has exceeded its time limit of ${limit / 1000} s`));
   const timer = limit ? after(limit, expire) : undefined;
   const outcome = await new AsyncResource("FilaTask").runInAsyncScope(() => runHandler(attempt, handler, hooks, logger)).then(
     (value) => attempt.succeeded(value),
-    (error) => {
+    async (error) => {
       errors.push(error);
+      await attempt.saving;
       return attempt.failed(error);
     });
   cancel(timer);

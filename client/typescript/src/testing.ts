@@ -2,7 +2,7 @@
 
 import {randomInt} from "node:crypto";
 
-import type {Handler} from "./delivery.js";
+import type {ResumableHandler} from "./delivery.js";
 import {contentIn, decode, millisecondsIn} from "./encoding.js";
 import {hasReason} from "./errors.js";
 import type {Hook} from "./hooks.js";
@@ -41,11 +41,11 @@ export interface EnqueuedTask<Data = unknown> extends NewTask {
 /** From worker(). */
 export interface TestWorker {
   readonly queue: Queue;
-  readonly handler: Handler<unknown, unknown>;
+  readonly handler: ResumableHandler<unknown, unknown>;
 }
 
 /** Pairs a queue with its handler, for runTasks. The hooks of the queue's client apply, but that client is never called. */
-export function worker<Data, Result>(queue: Queue<Data, Result>, handler: Handler<Data, Result>): TestWorker {
+export function worker<Data, Result>(queue: Queue<Data, Result>, handler: ResumableHandler<Data, Result>): TestWorker {
   if (!queue?.format || typeof handler !== "function") throw new TypeError("worker() takes a queue from client.queue(), and a handler");
   return {queue, handler} as TestWorker;
 }

@@ -324,7 +324,7 @@ export class Worker {
 limitArguments(Worker.prototype, {stop: 0}, (worker) => worker["client"].calls);
 
 /** @internal Calls the handler inside the hooks. */
-export async function runHandler(attempt: Attempt, handler: Handler<unknown, unknown>, hooks: readonly Hook[], logger: Logger): Promise<unknown> {
+export async function runHandler(attempt: Attempt, handler: ResumableHandler<unknown, unknown>, hooks: readonly Hook[], logger: Logger): Promise<unknown> {
   const outer = hooks.filter((hook) => hook.aroundHandler);
   const inner = async () => {
     const value = await handler(attempt), next = attempt.takeNext();

@@ -68,9 +68,19 @@ async function aFailureReachesTheTestAndItsTaskWaits() {
   await assert.rejects(run((task) => once(task.signal, "abort"), {timeLimit: 1000}), /time limit/);
 }
 
+async function aCheckpointReachesTheNextRun() {
+  await node.clear();
+  const receipt = await mail.enqueue(0);
+  const resumes = worker(mail, (task) => task.checkpoint ?? task.saveCheckpoint({page: 7}).then(() => Promise.reject(new Snooze(0))));
+  await assert.rejects(node.runTasks(resumes), Snooze);
+  await node.runTasks(resumes, {delayed: true});
+  assert.deepEqual(await mail.wait(receipt), {page: 7});
+}
+
 await listsAndClearsOnlyItsOwn();
 await runsHandlersWithTheirHooksUntilNothingIsLeft();
 await aFailureReachesTheTestAndItsTaskWaits();
+await aCheckpointReachesTheNextRun();
 await assert.rejects(node.runTasks([() => 0]), /takes worker\(/);
 await assert.rejects(TestNode.start({servers: other.url}), /no option servers/);
 await assert.rejects(TestNode.start({flags: ["--no_such", "1"]}), /has ended.*such/s);

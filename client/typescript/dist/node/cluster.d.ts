@@ -24,6 +24,8 @@ export declare class Node {
 export declare class Cluster {
     private readonly transport;
     private readonly habits;
+    /** For testing.ts: the id of the one cluster that may serve, even at a given address. */
+    only: string;
     private readonly nodes;
     private readonly given;
     private known?;

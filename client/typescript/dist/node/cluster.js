@@ -40,6 +40,8 @@ class Cluster {
     constructor(urls, transport, habits) {
         this.transport = transport;
         this.habits = habits;
+        /** For testing.ts: the id of the one cluster that may serve, even at a given address. */
+        this.only = "";
         this.nodes = new Map();
         this.firstAnswerAt = Infinity;
         this.open = 0; // calls
@@ -50,7 +52,7 @@ class Cluster {
             this.nodes.set(node.url, node);
     }
     get id() {
-        return this.known?.cluster_id ?? "";
+        return this.only || (this.known?.cluster_id ?? "");
     }
     get isReachable() {
         return this.current !== undefined;

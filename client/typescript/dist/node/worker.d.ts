@@ -75,7 +75,6 @@ export declare class Worker {
     /** So that no handler sees what another has stored with AsyncLocalStorage.enterWith. */
     private inNewContext;
     private begin;
-    private handle;
     private finish;
     /** The cluster has ended the attempt, and counted it. Its handler keeps its place until it returns. */
     private interrupt;

@@ -1,7 +1,7 @@
 "use strict";
 // Runs a queue's handlers on the event loop. Its keeper makes the calls (keeper_messages.ts).
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.Worker = exports.WorkerStuck = void 0;
+exports.runHandler = exports.Worker = exports.WorkerStuck = void 0;
 const node_async_hooks_1 = require("node:async_hooks");
 const node_events_1 = require("node:events");
 const attempt_js_1 = require("./attempt.js");
@@ -243,24 +243,11 @@ class Worker {
         const limit = leased.time_limit && (0, encoding_js_1.millisecondsIn)(leased.time_limit);
         if (limit && limit < 2 ** 31)
             running.timer = (0, timers_js_1.after)(since + limit - (0, timers_js_1.now)(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
-        this.handle(attempt).then((value) => this.finish(running, () => attempt.succeeded(value)), async (error) => {
+        runHandler(attempt, this.handler, this.client.hooks, this.surroundings.logger).then((value) => this.finish(running, () => attempt.succeeded(value)), async (error) => {
             if (attempt.saving)
                 await attempt.saving;
             this.finish(running, () => running.state === "hurried" ? attempt.returned({ reason: "the worker was stopped" }) : attempt.failed(error));
         });
-    }
-    async handle(attempt) {
-        const hooks = this.client.hooks, outer = hooks.filter((hook) => hook.aroundHandler);
-        const inner = async () => {
-            const value = await this.handler(attempt), next = attempt.takeNext();
-            if (!outer.length)
-                attempt.takeResult(value); // otherwise the hooks can still change it
-            if (next.length)
-                await (0, hooks_js_1.aroundEnqueue)(hooks, this.surroundings.logger, next, async () => undefined);
-            return value;
-        };
-        attempt.readPayload();
-        return (0, hooks_js_1.around)(outer.map((hook) => (next) => hook.aroundHandler?.(attempt, next)), inner);
     }
     finish(running, decide) {
         (0, timers_js_1.cancel)(running.timer);
@@ -300,3 +287,18 @@ class Worker {
 }
 exports.Worker = Worker;
 (0, options_js_1.limitArguments)(Worker.prototype, { stop: 0 }, (worker) => worker["client"].calls);
+/** @internal Calls the handler inside the hooks. */
+async function runHandler(attempt, handler, hooks, logger) {
+    const outer = hooks.filter((hook) => hook.aroundHandler);
+    const inner = async () => {
+        const value = await handler(attempt), next = attempt.takeNext();
+        if (!outer.length)
+            attempt.takeResult(value); // otherwise the hooks can still change it
+        if (next.length)
+            await (0, hooks_js_1.aroundEnqueue)(hooks, logger, next, async () => undefined);
+        return value;
+    };
+    attempt.readPayload();
+    return (0, hooks_js_1.around)(outer.map((hook) => (next) => hook.aroundHandler?.(attempt, next)), inner);
+}
+exports.runHandler = runHandler;

@@ -30,6 +30,7 @@ export class Cluster {
     constructor(urls, transport, habits) {
         this.transport = transport;
         this.habits = habits;
+        this.only = "";
         this.nodes = new Map();
         this.firstAnswerAt = Infinity;
         this.open = 0;
@@ -40,7 +41,7 @@ export class Cluster {
             this.nodes.set(node.url, node);
     }
     get id() {
-        return this.known?.cluster_id ?? "";
+        return this.only || (this.known?.cluster_id ?? "");
     }
     get isReachable() {
         return this.current !== undefined;

@@ -225,24 +225,11 @@ export class Worker {
         const limit = leased.time_limit && millisecondsIn(leased.time_limit);
         if (limit && limit < 2 ** 31)
             running.timer = after(since + limit - now(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
-        this.handle(attempt).then((value) => this.finish(running, () => attempt.succeeded(value)), async (error) => {
+        runHandler(attempt, this.handler, this.client.hooks, this.surroundings.logger).then((value) => this.finish(running, () => attempt.succeeded(value)), async (error) => {
             if (attempt.saving)
                 await attempt.saving;
             this.finish(running, () => running.state === "hurried" ? attempt.returned({ reason: "the worker was stopped" }) : attempt.failed(error));
         });
-    }
-    async handle(attempt) {
-        const hooks = this.client.hooks, outer = hooks.filter((hook) => hook.aroundHandler);
-        const inner = async () => {
-            const value = await this.handler(attempt), next = attempt.takeNext();
-            if (!outer.length)
-                attempt.takeResult(value);
-            if (next.length)
-                await aroundEnqueue(hooks, this.surroundings.logger, next, async () => undefined);
-            return value;
-        };
-        attempt.readPayload();
-        return around(outer.map((hook) => (next) => hook.aroundHandler?.(attempt, next)), inner);
     }
     finish(running, decide) {
         cancel(running.timer);
@@ -280,3 +267,16 @@ export class Worker {
     }
 }
 limitArguments(Worker.prototype, { stop: 0 }, (worker) => worker["client"].calls);
+export async function runHandler(attempt, handler, hooks, logger) {
+    const outer = hooks.filter((hook) => hook.aroundHandler);
+    const inner = async () => {
+        const value = await handler(attempt), next = attempt.takeNext();
+        if (!outer.length)
+            attempt.takeResult(value);
+        if (next.length)
+            await aroundEnqueue(hooks, logger, next, async () => undefined);
+        return value;
+    };
+    attempt.readPayload();
+    return around(outer.map((hook) => (next) => hook.aroundHandler?.(attempt, next)), inner);
+}
