@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"sync/atomic"
 
 	"fila.example/fila/filapb"
 	"google.golang.org/grpc/codes"
@@ -31,9 +32,10 @@ func (d *Delivery) SaveCheckpoint(ctx context.Context, checkpoint []byte) error 
 
 // saver returns Delivery.save for a task. The context `lease` ends with its attempt.
 func (r *run) saver(lease context.Context, task *filapb.LeasedTask) func(context.Context, []byte) error {
+	var number atomic.Uint64
 	return func(ctx context.Context, checkpoint []byte) error {
 		request := r.extension(task.LeaseDuration.AsDuration(), leaseOf(task))
-		request.Leases[0].Checkpoint = checkpoint
+		request.Leases[0].Checkpoint, request.Leases[0].CheckpointNumber = checkpoint, number.Add(1)
 		response, err := r.api.ExtendLease(ctx, request, settling)
 		for temporary(err) && ctx.Err() == nil && lease.Err() == nil {
 			response, err = r.api.ExtendLease(ctx, request, settling)

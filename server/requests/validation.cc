@@ -47,13 +47,14 @@ void CopyProgress(const v1::Progress& from, storage::v1::Progress* to) {
 }
 
 // A cut checkpoint would make the next delivery go on in the wrong place.
-Refusal CopyCheckpoint(const std::string& checkpoint, int position, const ApiSettings& settings,
-                       storage::v1::Lease* to) {
+Refusal CopyCheckpoint(const v1::LeaseRef& from, int position, const ApiSettings& settings, storage::v1::Lease* to) {
+  const std::string& checkpoint = from.checkpoint();
   if (checkpoint.size() > kCheckpointBytesMax) {
     return BadField(absl::StrCat("leases[", position, "].checkpoint"), "CHECKPOINT_TOO_LARGE",
                     absl::StrCat("has ", checkpoint.size(), " bytes; the limit is ", kCheckpointBytesMax));
   }
   to->set_checkpoint(checkpoint);
+  to->set_checkpoint_number(from.checkpoint_number());
   return Require(kCheckpoints, settings);
 }
 
@@ -87,7 +88,7 @@ Refusal CopyLeaseUpdate(const Request& request, const ApiSettings& settings, Bad
       CopyProgress(from.progress(), to->mutable_progress());
     }
     if (!std::is_same_v<Request, v1::AckRequest> && from.has_checkpoint()) {
-      if (Refusal refusal = CopyCheckpoint(from.checkpoint(), i, settings, to)) return refusal;
+      if (Refusal refusal = CopyCheckpoint(from, i, settings, to)) return refusal;
     }
     if (std::is_same_v<Request, v1::AckRequest>) {
       CopyResult(from, to);

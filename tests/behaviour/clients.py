@@ -35,7 +35,7 @@ A handler logs "begins TASK_ID ATTEMPT", and does what the payload says:
   spawn COUNT SET      adds that many follow-up tasks to its queue, as members of its own set or, if given, of SET
   counts               returns "NAME DONE FAILED" of the set that it follows
   report               reports N of 1,000,000 every 10 ms, with 1,000 euro signs as the note, and hangs as above
-  steps END            returns the checkpoint once that is 3. Otherwise it saves the next number, logs
+  steps END            returns the checkpoint once that is 3. Otherwise it saves 0 and then the next number, logs
                        "saves TASK_ID N", and ends: `fail`, `snooze`, or `stop`, which snoozes once the worker is
                        stopping. With `stop late`, it first waits for that, and logs "stopping TASK_ID"
   hasty                saves 0 to 999 without awaiting them, and snoozes for an hour

@@ -86,6 +86,16 @@ def a_handler_hands_its_task_back_after_an_outage(stage, client):
     assert (queue.state("export"), checkpoint_of(queue, "export")) == ("READY", b"1")
 
 
+@scenario(without={"fila": "a command can't wait for a save, so its two can become one"})
+def a_late_call_does_not_bring_back_an_old_checkpoint(stage, client):
+    queue = Queue(stage.node(), stage.queue)
+    queue.add(export="steps stop")
+    worker_that_has_saved(client, queue, 1, lease=3600)
+    first_save = {"task_id": "export", "lease_token": 1, "checkpoint_text": "0", "checkpoint_number": 1}
+    assert queue.call("/tasks:extend", {"leases": [first_save]})["results"][0]["status"] == "ACK_STATUS_OK"
+    assert checkpoint_of(queue, "export") == b"1"
+
+
 @scenario()
 def a_late_handler_saves_nothing(stage, client):
     queue = Queue(stage.shared_node, stage.queue)

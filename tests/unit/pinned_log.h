@@ -71,7 +71,7 @@ inline const std::map<std::string_view, std::string_view> kPinnedGrammar = {
         |[6 group_deliveries_per_1000s: (0|700|3000) group_burst: (1|2)]
         |[7 keep_done_us: (0|5|60|60)000000 keep_done_bytes: (0|9000)]))"},
     {"duration", "lease_duration_us: $span [3 default_duration: $bool]"},
-    {"progress", "[5 (|progress {done: 1 total: 2 note: 'n'})] [9 (|checkpoint: '(|c|d)')]"},
+    {"progress", "[5 (|progress {done: 1 total: 2 note: 'n'})] [9 (|checkpoint: '(|c|d)' checkpoint_number: (0|1|2))]"},
     {"worker", "worker_id: 'w(0|1|2|3|4|5)'"},
     {"group", "group: 'g(0|1|2)'"},
     {"request", "request_id: '$serial'"},

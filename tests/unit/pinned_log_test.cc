@@ -38,8 +38,8 @@ constexpr Pin kPins[] = {
     {6, 0xd5731777e6e76295, 0x125d29daec5ef7a3, 0x896178248d6dd2e7, 0xadf845c48c9c7a8c},  // 0eaba79
     {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 40540e68
     {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 2a00ce77
-    {9, 0x8d76e858316190a6, 0x91f4bf96d5120de2, 0x8a363cbecf79a2ae, 0xa58e110468eb5add},
-    {0, 0x4e06dcd26d1ed447, 0x85d146261746fa35, 0xc4a8f9c41b614a15, 0xbfc55216fd99d9de},
+    {9, 0x8c2bf3018a8aa72f, 0xe8fb0b13f9a8af37, 0xc9c7d410e257772b, 0xb91f578ef067eed9},
+    {0, 0x389971cb1546cb60, 0x617d58baff2b596e, 0xaf46f118574aba34, 0x3773a120b4c3fe75},
 };
 static_assert(std::size(kPins) == kApplyVersion + 1, "each apply version needs a pin");
 

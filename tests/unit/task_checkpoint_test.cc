@@ -74,6 +74,23 @@ TEST_F(TaskCheckpointTest, ALateCopyOfACallDoesNotBringBackAnOlderOne) {
   EXPECT_EQ(Shown(), "2");
 }
 
+TEST_F(TaskCheckpointTest, NumbersOrderTheCallsOfOneLease) {
+  const auto save = [this](const LeasedTaskOutcome& task, const std::string& checkpoint, uint64_t number) {
+    Command command = Save(task, checkpoint);
+    command.mutable_extend()->mutable_leases(0)->set_checkpoint_number(number);
+    EXPECT_EQ(Status(command), LEASE_STATUS_OK);
+    return Shown();
+  };
+  const LeasedTaskOutcome first = AddAndTake();
+  EXPECT_EQ(save(first, "new", 5), "new");
+  EXPECT_EQ(save(first, "old", 2), "new");
+  EXPECT_EQ(save(first, "", 6), "");
+  EXPECT_EQ(save(first, "new", 5), "");
+  EXPECT_EQ(save(first, "without a number", 0), "without a number");
+  Run({Nack("a", first.token())});
+  EXPECT_EQ(save(TakeOne(), "of the next lease", 1), "of the next lease");
+}
+
 TEST_F(TaskCheckpointTest, AnEndedTaskKeepsNone) {
   const LeasedTaskOutcome task = AddAndTake();
   Run({Save(task, "a cursor"), Ack("a", task.token())});

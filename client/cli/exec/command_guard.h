@@ -38,6 +38,9 @@ class CommandGuard {
   // The errno if the command could not be started, otherwise 0.
   int error() const { return error_; }
 
+  // For poll: readable once the command and all that must end with it have ended.
+  int end() const { return socket_; }
+
   // Returns at once. Thread-safe, and harmless after the command has ended.
   void Kill() const;
   // Waits until the command and all that must end with it have ended. Returns its status as waitpid does, or nothing if

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -63,21 +62,15 @@ struct Pipe {
 
 // The pipes between `fila` and a command.
 struct Pipes {
-  Pipe input;                         // its stdin
-  Pipe output;                        // its stdout
-  Pipe errors;                        // its stderr
-  Pipe reports;                       // FILA_PROGRESS
-  int end = eventfd(0, EFD_CLOEXEC);  // only for the Relay: readable when the command has ended
+  Pipe input;    // its stdin
+  Pipe output;   // its stdout
+  Pipe errors;   // its stderr
+  Pipe reports;  // FILA_PROGRESS
   // FILA_SNOOZE. A file, because it is only read after the end.
   int snooze = memfd_create("snooze", MFD_CLOEXEC);
 
-  ~Pipes() {
-    Pipe::Close(&end);
-    Pipe::Close(&snooze);
-  }
-  bool valid() const {
-    return input.valid() && output.valid() && errors.valid() && reports.valid() && end >= 0 && snooze >= 0;
-  }
+  ~Pipes() { Pipe::Close(&snooze); }
+  bool valid() const { return input.valid() && output.valid() && errors.valid() && reports.valid() && snooze >= 0; }
 };
 
 std::string StartOfFile(int file) {
@@ -99,14 +92,14 @@ bool WriteAll(int to, std::string_view text) {
 // wait for any of them.
 class Relay {
  public:
-  Relay(std::string_view input, Pipes& pipes, ShellOutput where, size_t kept_max, const Shell::Show& show,
+  Relay(std::string_view input, Pipes& pipes, int end, ShellOutput where, size_t kept_max, const Shell::Show& show,
         const Shell::Show& report, CheckpointFile* checkpoint)
       : input_(input),
         to_(pipes.input.write_end),
         output_(pipes.output.read_end),
         errors_(pipes.errors.read_end),
         reports_(pipes.reports.read_end),
-        end_(pipes.end),
+        end_(end),
         where_(where),
         kept_max_(kept_max),
         show_(show),
@@ -119,10 +112,7 @@ class Relay {
   }
 
   // Call this when the command has ended, before the other functions.
-  void Finish() {
-    eventfd_write(end_, 1);
-    thread_.join();
-  }
+  void Finish() { thread_.join(); }
   // The first part of the command's stdout.
   std::string& kept() { return kept_; }
   bool output_lost() const { return output_lost_; }
@@ -300,7 +290,7 @@ CommandEnd Shell::Run(std::string_view input, const Variables& variables, const 
   Pipe::Close(&pipes.output.write_end);
   Pipe::Close(&pipes.errors.write_end);
   Pipe::Close(&pipes.reports.write_end);
-  Relay relay(input, pipes, output_, kept_max_, show_, report, checkpoint);
+  Relay relay(input, pipes, guard.end(), output_, kept_max_, show_, report, checkpoint);
   const std::optional<int> status = guard.Wait();
   relay.Finish();
   if (!status) return {"was killed together with its parent process"};

@@ -24,6 +24,7 @@ absl::Status HandlerDesk::SaveCheckpoint(const v1::LeasedTask& task, std::string
   }
   v1::LeaseRef lease = LeaseOf(task);
   lease.set_checkpoint(std::move(checkpoint));
+  lease.set_checkpoint_number(++checkpoints_);
   absl::StatusOr<v1::ExtendLeaseResponse> response = Extend(lease);
   while (IsTemporary(response.status()) && MayRepeat(task)) response = Extend(lease);
   if (!response.ok()) return response.status();

@@ -2,6 +2,8 @@
 #ifndef FILA_CLIENT_CPP_WORK_HANDLER_DESK_H_
 #define FILA_CLIENT_CPP_WORK_HANDLER_DESK_H_
 
+#include <atomic>
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <stop_token>
@@ -40,6 +42,7 @@ class HandlerDesk {
   const WorkerOptions* const options_;
   LeaseKeeper* leases_;  // null after Close
   std::stop_source stopping_;
+  std::atomic<uint64_t> checkpoints_{0};  // numbers them, for all tasks
   const std::shared_ptr<PendingCalls> saves_ = std::make_shared<PendingCalls>();
 };
 

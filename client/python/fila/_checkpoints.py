@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
+import itertools
+import os
 import threading
 from dataclasses import dataclass, field
 from typing import Any, Awaitable, Callable, Optional
@@ -15,10 +17,12 @@ from fila.errors import Error, LeaseLost, UpgradeNeeded
 from fila.tasks import Task, duration
 from fila.v1 import queue_pb2
 
+_numbers = itertools.count(1)  # of checkpoints, for all tasks
+
 
 def request_for(task: Task, checkpoint: bytes, lease: float) -> queue_pb2.ExtendLeaseRequest:
     request = queue_pb2.ExtendLeaseRequest(queue=task.queue, leases=[lease_of(task)], lease_duration=duration(lease))
-    request.leases[0].checkpoint = checkpoint
+    request.leases[0].checkpoint, request.leases[0].checkpoint_number = checkpoint, next(_numbers)
     return request
 
 
@@ -50,11 +54,13 @@ class Checkpoints:
         self._extend = extend
         self._on_lost = on_lost
         self._loop = asyncio.get_running_loop()
-        self._thread = threading.get_ident()
+        self._process, self._thread = os.getpid(), threading.get_ident()
         self._saves: "WeakKeyDictionary[Task, _Saves]" = WeakKeyDictionary()
 
     def save(self, task: Task, checkpoint: bytes) -> Optional[Awaitable[None]]:
         """Blocks, except on the event loop."""
+        if os.getpid() != self._process:
+            raise RuntimeError("a child process can't save a checkpoint; let the handler do it")
         if threading.get_ident() == self._thread:
             return asyncio.ensure_future(self._send(task, self._note(task, checkpoint)))
 

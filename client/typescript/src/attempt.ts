@@ -22,7 +22,6 @@ export interface Surroundings {
   queue: string;
   format: Format;
   calls: Calls;
-  stopping: AbortSignal;
   logger: Logger;
   complain: Complain;
   backoff?(attempt: number, error: unknown): number;
@@ -50,6 +49,7 @@ export class Attempt implements ResumableTask {
   readonly #next: NewTask[] = [];
   #result?: Record<string, string>;
   #controller?: AbortController;
+  #stop?: AbortController;
   #checkpoints?: Checkpoints;
   #report?: Report;
   #reportedAt = -Infinity;
@@ -84,11 +84,11 @@ export class Attempt implements ResumableTask {
   }
 
   get stopping(): boolean {
-    return this.#around.stopping.aborted;
+    return this.#stop?.signal.aborted ?? false;
   }
 
   get stoppingSignal(): AbortSignal {
-    return this.#around.stopping;
+    return (this.#stop ??= new AbortController()).signal;
   }
 
   /** Checkpoints that the handler has not awaited. A nack would end their lease. */
@@ -145,6 +145,10 @@ export class Attempt implements ResumableTask {
     return this.#next;
   }
 
+  announceStop(): void {
+    (this.#stop ??= new AbortController()).abort(new Snooze(0, "the worker is stopping"));
+  }
+
   abort(reason: Error): void {
     (this.#controller ??= new AbortController()).abort(reason);
   }
@@ -164,7 +168,9 @@ export class Attempt implements ResumableTask {
     return {kind: "done", token: this.#leased.lease_token, progress: this.#report, result, next};
   }
 
-  failed(error: unknown): Outcome {
+  failed(thrown: unknown): Outcome {
+    // Node's own functions wrap the reason of a signal.
+    const stop = this.stopping ? this.stoppingSignal.reason : undefined, error = stop && Object(thrown).cause === stop ? stop : thrown;
     const mistake = mistakes.get(error as object);
     if (mistake) this.#around.complain(mistake);
     const chosen = error instanceof Snooze || error instanceof Retry || error instanceof Reject;

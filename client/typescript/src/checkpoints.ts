@@ -31,6 +31,7 @@ export class Checkpoints {
   ended: Promise<void> = Promise.resolve();
   private newest = "";
   private saved?: string;
+  private sent = 0;
 
   /** `over` aborts with the attempt. */
   constructor(private readonly calls: Calls, private readonly queue: string, private readonly leased: Leased, private readonly over: AbortSignal) {}
@@ -44,7 +45,7 @@ export class Checkpoints {
 
   private async send(text: string): Promise<void> {
     const {task_id, lease_token, lease_duration} = this.leased;
-    const request = {leases: [{task_id, lease_token, checkpoint_text: text}], lease_duration};
+    const request = {leases: [{task_id, lease_token, checkpoint_text: text, checkpoint_number: ++this.sent}], lease_duration};
     this.saved = undefined;
     for (;;) {
       try {
@@ -55,7 +56,7 @@ export class Checkpoints {
         return;
       } catch (caught) {
         const error = caught as FilaError;
-        if (error.code === "INVALID_ARGUMENT" && error.message.includes("checkpoint_text")) {  // the node does not know the field
+        if (error.code === "INVALID_ARGUMENT" && error.message.includes("checkpoint_")) {  // the node does not know the field
           throw new FilaError("Checkpoints need version 0.6.0 on all nodes", "FAILED_PRECONDITION", {reason: "UPGRADE_NEEDED"});
         }
         if (!error.temporary || this.over.aborted) throw error;

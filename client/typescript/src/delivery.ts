@@ -52,13 +52,13 @@ export interface ResumableTask<Data = unknown> extends Task<Data> {
   readonly checkpoint: unknown;
   /**
    * Saves where the next delivery should go on: anything JSON, up to 4 KiB; undefined removes it. Resolves when a majority of
-   * the nodes has it; while none answers, it tries for as long as the lease lasts. Its errors have the reasons
-   * CHECKPOINT_TOO_LARGE, LEASE_LOST, and UPGRADE_NEEDED while a node is older than 0.6.0.
+   * the nodes has it; while none answers, it tries for as long as the lease lasts. A wrong value throws at once. It
+   * rejects with the reason LEASE_LOST, or with UPGRADE_NEEDED while a node is older than 0.6.0.
    */
   saveCheckpoint(value: unknown): Promise<void>;
   /** The worker has begun to stop. The handler can finish, or hand the task back with `throw new Snooze(0)`, which uses no attempt. */
   readonly stopping: boolean;
-  /** Aborts at that moment. */
+  /** Aborts at that moment. If that makes the handler throw, as in fetch or a timer, the task is handed back. */
   readonly stoppingSignal: AbortSignal;
 }
 

@@ -23,8 +23,7 @@ export async function runNext(calls: Calls, queue: Queue, handler: ResumableHand
     {lease_duration: durationOf("lease", LEASE), worker_id: "test", request_id: newId()});
   if (!leased) return false;
   const {hooks, calls: {logger, complain}} = queue["client"] as Producer;
-  const stopping = new AbortController().signal;
-  const attempt = new Attempt(leased, {queue: queue.name, format: queue.format, calls, stopping, logger, complain, report: () => undefined});
+  const attempt = new Attempt(leased, {queue: queue.name, format: queue.format, calls, logger, complain, report: () => undefined});
   const limit = millisecondsIn(leased.time_limit), errors: unknown[] = [];
   const expire = () => attempt.abort(new Error(`task ${attempt.id} has exceeded its time limit of ${limit / 1000} s`));
   const timer = limit ? after(limit, expire) : undefined;

@@ -1,7 +1,6 @@
 // Runs a queue's handlers on the event loop. Its keeper makes the calls (keeper_messages.ts).
 
 import {AsyncResource} from "node:async_hooks";
-import {setMaxListeners} from "node:events";
 
 import {Attempt, Surroundings} from "./attempt.js";
 import type {Calls, Logger} from "./calls.js";
@@ -85,7 +84,6 @@ export class Worker {
   private readonly running = new Map<string, Running>();  // by lease token; each holds a place
   private readonly timers: {reserve?: Timer; grace?: Timer} = {};
   private readonly context = new AsyncResource("FilaWorker");  // of the call of work()
-  private readonly stopping = new AbortController();
   private readonly onAbort = () => this.beginToStop();
   private phase: "working" | "stopping" | "closing" = "working";
   /** The dequeue that is under way. The tasks of an outdated one would overtake a reserve that has gone back. */
@@ -108,9 +106,8 @@ export class Worker {
     const {concurrency = 1, lease, prefetch, stuck = 30_000, backoff, signal} = this.options;
     [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(prefetch, concurrency)];
     const {logger, complain, timeout} = client.calls;
-    setMaxListeners(0, this.stopping.signal);  // each handler can listen
     this.surroundings = {
-      queue: name, format, calls: client.calls, stopping: this.stopping.signal, logger, complain, backoff,
+      queue: name, format, calls: client.calls, logger, complain, backoff,
       report: (token, progress) => this.send({kind: "progress", token, progress}),
     };
     this.done = new Promise((resolve, reject) => this.end = () => {
@@ -152,7 +149,7 @@ export class Worker {
     if (this.phase !== "working") return;
     this.phase = "stopping";
     this.send({kind: "stop"});
-    this.stopping.abort(new Error("the worker is stopping"));
+    for (const each of this.running.values()) each.attempt.announceStop();
     const grace = this.options.grace ?? Infinity;
     this.graceEnds = now() + grace;
     if (grace < Infinity) this.timers.grace = after(grace, () => this.hurry());

@@ -88,6 +88,7 @@ void LeaseBook::Drop(const CachedQueue& queue, TaskRow* row) {
   row->last_leased_us = std::exchange(row->leased_us, 0);
   row->extended.clear();
   row->progress.reset();
+  row->checkpoint_number = 0;
   row->at_time_limit = false;
   row->alone = false;
   row->lacked_room = false;

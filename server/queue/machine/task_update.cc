@@ -1,5 +1,6 @@
 // Rule 18: leases are acked, nacked, released or extended. Only the token must be right or, for callers without tokens,
 // the worker's name.
+#include <algorithm>
 #include <type_traits>
 
 #include "common/base/invariant.h"
@@ -39,6 +40,8 @@ void NoteProgress(const storage::v1::Lease& lease, TaskRow* row) {
 // It outlasts the lease, so on a critical disk it counts as what workers add (disk_limit.h).
 void KeepCheckpoint(const AppliedEntry& entry, const storage::v1::Lease& lease, QueueRow* queue, TaskRow* row) {
   if (!lease.has_checkpoint() || entry.version < kApplyVersionOfCheckpoints) return;
+  if (lease.checkpoint_number() != 0 && lease.checkpoint_number() < row->checkpoint_number) return;
+  row->checkpoint_number = std::max(row->checkpoint_number, lease.checkpoint_number());
   const size_t bytes = lease.checkpoint().size();
   if (entry.disk_critical() && bytes > row->checkpoint.size()) queue->growth += bytes - row->checkpoint.size();
   row->checkpoint = lease.checkpoint();

@@ -30,12 +30,14 @@ std::vector<uint64_t> ReadTokens(RowReader* reader) {
 
 bool HasReadyTime(const TaskRow& row) { return row.state == TaskState::kReady && row.ready_us != 0; }
 
+bool HasCheckpoint(const TaskRow& row) { return !row.checkpoint.empty() || row.checkpoint_number != 0; }
+
 // Those of format 8 and later follow all others.
 bool HasFormat8Fields(const TaskRow& row) {
   return row.position != 0 || row.ttl_of_queue || row.added_after_us != 0 || row.max_delay_us != 0 ||
          !row.outrun_by.empty() || !row.revoke_key.empty() || row.removal != Removal::kNone ||
          row.snoozes_forgiven != 0 || row.skipped_us != 0 || row.lacked_room || row.in_retry_index ||
-         !row.checkpoint.empty();
+         HasCheckpoint(row);
 }
 
 // These follow the newer fields, in the same way.
@@ -76,10 +78,13 @@ void WriteNewerFields(const TaskRow& row, RowWriter* writer) {
   writer->Byte(static_cast<uint8_t>((row.ttl_of_queue ? 1U : 0U) | static_cast<unsigned>(row.removal) << 1 |
                                     (row.snoozes_forgiven != 0 ? 8U : 0U) | (row.lacked_room ? 0x20U : 0U) |
                                     (row.skipped_us != 0 ? 0x10U : 0U) | (row.in_retry_index ? 0x40U : 0U) |
-                                    (row.checkpoint.empty() ? 0U : 0x80U)));
+                                    (HasCheckpoint(row) ? 0x80U : 0U)));
   if (row.snoozes_forgiven != 0) writer->Varint(row.snoozes_forgiven);
   if (row.skipped_us != 0) writer->Varint(static_cast<uint64_t>(row.skipped_us));
-  if (!row.checkpoint.empty()) writer->String(row.checkpoint);
+  if (HasCheckpoint(row)) {
+    writer->String(row.checkpoint);
+    writer->Varint(row.checkpoint_number);
+  }
   writer->Varint(static_cast<uint64_t>(row.added_after_us));
   writer->Varint(static_cast<uint64_t>(row.max_delay_us));
   writer->String(row.outrun_by);
@@ -116,7 +121,10 @@ void ReadNewerFields(RowReader* reader, TaskRow* row) {
   row->in_retry_index = (more_flags & 0x40U) != 0;
   if ((more_flags & 8U) != 0) row->snoozes_forgiven = static_cast<uint32_t>(reader->Varint());
   if ((more_flags & 0x10U) != 0) row->skipped_us = static_cast<int64_t>(reader->Varint());
-  if ((more_flags & 0x80U) != 0) row->checkpoint = reader->String();
+  if ((more_flags & 0x80U) != 0) {
+    row->checkpoint = reader->String();
+    row->checkpoint_number = reader->Varint();
+  }
   row->added_after_us = static_cast<int64_t>(reader->Varint());
   row->max_delay_us = static_cast<int64_t>(reader->Varint());
   row->outrun_by = reader->String();

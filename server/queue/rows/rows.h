@@ -404,14 +404,15 @@ struct TaskRow {
   uint32_t snoozes_forgiven = 0;  // before the last redrive: these don't cost it its place
   std::string snooze_reason;      // the last one
   std::string replace_key;
-  uint64_t position = 0;       // in its rotation; 0: none. It keeps this while it is leased, in case it is released
-  bool ttl_of_queue = false;   // `expires_us` comes from its queue's settings
-  int64_t added_after_us = 0;  // it was added this long after `enqueued_us`, which it inherited
-  int64_t max_delay_us = 0;    // the shortest of its series; 0: none
-  std::string outrun_by;       // leased: a newer task with its key that was delivered meanwhile
-  std::string revoke_key;      // with its scope; until it ends
-  int64_t skipped_us = 0;      // leased: what catch-ups had skipped since `leased_us` when the deadline was set
-  std::string checkpoint;      // until it ends
+  uint64_t position = 0;           // in its rotation; 0: none. It keeps this while it is leased, in case it is released
+  bool ttl_of_queue = false;       // `expires_us` comes from its queue's settings
+  int64_t added_after_us = 0;      // it was added this long after `enqueued_us`, which it inherited
+  int64_t max_delay_us = 0;        // the shortest of its series; 0: none
+  std::string outrun_by;           // leased: a newer task with its key that was delivered meanwhile
+  std::string revoke_key;          // with its scope; until it ends
+  int64_t skipped_us = 0;          // leased: what catch-ups had skipped since `leased_us` when the deadline was set
+  std::string checkpoint;          // until it ends
+  uint64_t checkpoint_number = 0;  // leased: the highest that its worker has sent
   // Views into the decoded bytes, or into the command.
   std::string_view worker_id;       // leased: who has it; ended: who acked it by name
   std::string_view request_id;      // leased

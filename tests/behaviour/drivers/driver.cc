@@ -111,7 +111,7 @@ struct Attempt {
       Log(absl::StrCat("stopping ", task.task_id()));
     }
     const std::string next = absl::StrCat(std::stoi("0" + task.checkpoint()) + 1);
-    if (const absl::Status saved = given.SaveCheckpoint(next); !saved.ok()) return Verdict::Retry(saved.ToString());
+    if (!given.SaveCheckpoint("0").ok() || !given.SaveCheckpoint(next).ok()) return Verdict::Retry("not saved");
     Log(absl::StrCat("saves ", task.task_id(), " ", next));
     while (end == "stop" && !given.worker_stopping()) WorkFor(std::chrono::milliseconds(50), stop);
     return end == "fail" ? Verdict::Retry("failed") : Verdict::Snooze(absl::ZeroDuration());

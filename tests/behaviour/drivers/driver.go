@@ -50,7 +50,7 @@ func steps(ctx context.Context, task *fila.Delivery, end, when string) ([]byte, 
 		<-task.Stopping
 		log.Println("stopping", task.ID)
 	}
-	if err := task.SaveCheckpoint(ctx, fmt.Append(nil, step+1)); err != nil {
+	if err := errors.Join(task.SaveCheckpoint(ctx, []byte("0")), task.SaveCheckpoint(ctx, fmt.Append(nil, step+1))); err != nil {
 		return nil, err
 	}
 	log.Println("saves", task.ID, step+1)

@@ -45,15 +45,14 @@ function fail(error) {
 }
 
 async function steps(task, end, when) {
-  const untilStopping = () => task.stopping || once(task.stoppingSignal, "abort");
   if (task.checkpoint === 3) return "3";
   if (when === "late") {
-    await untilStopping();
+    while (!task.stopping) await sleep(50);
     console.error("stopping", task.id);
   }
-  await task.saveCheckpoint((task.checkpoint || 0) + 1);
+  for (const step of [0, (task.checkpoint || 0) + 1]) await task.saveCheckpoint(step);
   console.error("saves", task.id, String(task.checkpoint));
-  if (end === "stop") await untilStopping();
+  if (end === "stop") await sleep(3600000, undefined, {signal: task.stoppingSignal});
   throw end === "fail" ? new Error("failed") : new Snooze(0);
 }
 

@@ -112,7 +112,8 @@ async def resume(task):
     if when == "late":
         await until_stopping(task)
         log(f"stopping {task.id}")
-    await save((task.checkpoint or 0) + 1)
+    for step in 0, (task.checkpoint or 0) + 1:
+        await save(step)
     log(f"saves {task.id} {task.checkpoint}")
     if end == "stop":
         await until_stopping(task)

@@ -21,7 +21,7 @@ steps() {
   step=$(cat "$FILA_CHECKPOINT")
   [ "$step" != 3 ] || exec printf 3
   [ "$second" != late ] || { until_stopping && echo "stopping $FILA_TASK_ID" >&2; }
-  echo $((step + 1)) >"$FILA_CHECKPOINT"
+  for next in 0 $((step + 1)); do echo "$next" >"$FILA_CHECKPOINT"; done
   echo "saves $FILA_TASK_ID $((step + 1))" >&2
   [ "$first" != fail ] || exit 1
   [ "$first" != stop ] || until_stopping

@@ -166,8 +166,8 @@ void AConsumer(Story& s) {
 // Every call takes a report with its lease, but only an extension keeps it. Its checkpoint outlasts the lease.
 void ProgressReports(Story& s) {
   const auto reporting = [](const Reply& taken, int done) {
-    return absl::StrReplaceAll(
-        taken.Leases(), {{"{", StrCat("{ checkpoint: '", done, "' progress { done: ", done, " total: 9 note: 'ü' }")}});
+    return absl::StrReplaceAll(taken.Leases(), {{"{", StrCat("{ checkpoint: '", done, "' checkpoint_number: ", done,
+                                                             " progress { done: ", done, " total: 9 note: 'ü' }")}});
   };
   const auto shown = [&] { return s.Call("GetTask", "task_id: '0'"); };
   s.Call("EnqueueBatch", Tasks(3));

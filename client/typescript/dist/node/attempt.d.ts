@@ -8,7 +8,6 @@ export interface Surroundings {
     queue: string;
     format: Format;
     calls: Calls;
-    stopping: AbortSignal;
     logger: Logger;
     complain: Complain;
     backoff?(attempt: number, error: unknown): number;
@@ -48,10 +47,11 @@ export declare class Attempt implements ResumableTask {
     takeResult(value: unknown): Record<string, string>;
     /** Call this after the handler. */
     takeNext(): NewTask[];
+    announceStop(): void;
     abort(reason: Error): void;
     /** The work is done, so it never asks for another attempt. */
     succeeded(value: unknown): Outcome;
-    failed(error: unknown): Outcome;
+    failed(thrown: unknown): Outcome;
     returned(nack: Nack): Outcome;
     /** A wrong report must not fail the work. */
     private warnOfProgress;

@@ -67,6 +67,7 @@ class Attempt {
     #next;
     #result;
     #controller;
+    #stop;
     #checkpoints;
     #report;
     #reportedAt;
@@ -86,10 +87,10 @@ class Attempt {
         return (this.#controller ??= new AbortController()).signal;
     }
     get stopping() {
-        return this.#around.stopping.aborted;
+        return this.#stop?.signal.aborted ?? false;
     }
     get stoppingSignal() {
-        return this.#around.stopping;
+        return (this.#stop ??= new AbortController()).signal;
     }
     /** Checkpoints that the handler has not awaited. A nack would end their lease. */
     get saving() {
@@ -113,6 +114,9 @@ class Attempt {
         this.#isOver = true;
         return this.#next;
     }
+    announceStop() {
+        (this.#stop ??= new AbortController()).abort(new delivery_js_1.Snooze(0, "the worker is stopping"));
+    }
     abort(reason) {
         (this.#controller ??= new AbortController()).abort(reason);
     }
@@ -133,7 +137,9 @@ class Attempt {
             this.#around.logger.warn(`fila: task ${this.id} is done without its result: ${problem}`);
         return { kind: "done", token: this.#leased.lease_token, progress: this.#report, result, next };
     }
-    failed(error) {
+    failed(thrown) {
+        // Node's own functions wrap the reason of a signal.
+        const stop = this.stopping ? this.stoppingSignal.reason : undefined, error = stop && Object(thrown).cause === stop ? stop : thrown;
         const mistake = delivery_js_1.mistakes.get(error);
         if (mistake)
             this.#around.complain(mistake);

@@ -13,6 +13,7 @@ export declare class Checkpoints {
     ended: Promise<void>;
     private newest;
     private saved?;
+    private sent;
     /** `over` aborts with the attempt. */
     constructor(calls: Calls, queue: string, leased: Leased, over: AbortSignal);
     save(text: string): Promise<void>;

@@ -37,6 +37,7 @@ class Checkpoints {
         /** Resolves when all saves so far have ended. */
         this.ended = Promise.resolve();
         this.newest = "";
+        this.sent = 0;
     }
     save(text) {
         this.newest = text;
@@ -46,7 +47,7 @@ class Checkpoints {
     }
     async send(text) {
         const { task_id, lease_token, lease_duration } = this.leased;
-        const request = { leases: [{ task_id, lease_token, checkpoint_text: text }], lease_duration };
+        const request = { leases: [{ task_id, lease_token, checkpoint_text: text, checkpoint_number: ++this.sent }], lease_duration };
         this.saved = undefined;
         for (;;) {
             try {
@@ -58,7 +59,7 @@ class Checkpoints {
             }
             catch (caught) {
                 const error = caught;
-                if (error.code === "INVALID_ARGUMENT" && error.message.includes("checkpoint_text")) { // the node does not know the field
+                if (error.code === "INVALID_ARGUMENT" && error.message.includes("checkpoint_")) { // the node does not know the field
                     throw new errors_js_1.FilaError("Checkpoints need version 0.6.0 on all nodes", "FAILED_PRECONDITION", { reason: "UPGRADE_NEEDED" });
                 }
                 if (!error.temporary || this.over.aborted)

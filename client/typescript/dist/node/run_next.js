@@ -18,8 +18,7 @@ async function runNext(calls, queue, handler) {
     if (!leased)
         return false;
     const { hooks, calls: { logger, complain } } = queue["client"];
-    const stopping = new AbortController().signal;
-    const attempt = new attempt_js_1.Attempt(leased, { queue: queue.name, format: queue.format, calls, stopping, logger, complain, report: () => undefined });
+    const attempt = new attempt_js_1.Attempt(leased, { queue: queue.name, format: queue.format, calls, logger, complain, report: () => undefined });
     const limit = (0, encoding_js_1.millisecondsIn)(leased.time_limit), errors = [];
     const expire = () => attempt.abort(new Error(`task ${attempt.id} has exceeded its time limit of ${limit / 1000} s`));
     const timer = limit ? (0, timers_js_1.after)(limit, expire) : undefined;

@@ -36,7 +36,6 @@ export declare class Worker {
     private readonly running;
     private readonly timers;
     private readonly context;
-    private readonly stopping;
     private readonly onAbort;
     private phase;
     /** The dequeue that is under way. The tasks of an outdated one would overtake a reserve that has gone back. */

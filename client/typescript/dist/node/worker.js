@@ -3,7 +3,6 @@
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.runHandler = exports.Worker = exports.WorkerStuck = void 0;
 const node_async_hooks_1 = require("node:async_hooks");
-const node_events_1 = require("node:events");
 const attempt_js_1 = require("./attempt.js");
 const cluster_js_1 = require("./cluster.js");
 const encoding_js_1 = require("./encoding.js");
@@ -42,7 +41,6 @@ class Worker {
         this.running = new Map(); // by lease token; each holds a place
         this.timers = {};
         this.context = new node_async_hooks_1.AsyncResource("FilaWorker"); // of the call of work()
-        this.stopping = new AbortController();
         this.onAbort = () => this.beginToStop();
         this.phase = "working";
         /** A task came for a free slot, and none has begun since. */
@@ -60,9 +58,8 @@ class Worker {
         const { concurrency = 1, lease, prefetch, stuck = 30000, backoff, signal } = this.options;
         [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new reserve_js_1.Reserve(prefetch, concurrency)];
         const { logger, complain, timeout } = client.calls;
-        (0, node_events_1.setMaxListeners)(0, this.stopping.signal); // each handler can listen
         this.surroundings = {
-            queue: name, format, calls: client.calls, stopping: this.stopping.signal, logger, complain, backoff,
+            queue: name, format, calls: client.calls, logger, complain, backoff,
             report: (token, progress) => this.send({ kind: "progress", token, progress }),
         };
         this.done = new Promise((resolve, reject) => this.end = () => {
@@ -107,7 +104,8 @@ class Worker {
             return;
         this.phase = "stopping";
         this.send({ kind: "stop" });
-        this.stopping.abort(new Error("the worker is stopping"));
+        for (const each of this.running.values())
+            each.attempt.announceStop();
         const grace = this.options.grace ?? Infinity;
         this.graceEnds = (0, timers_js_1.now)() + grace;
         if (grace < Infinity)

@@ -60,6 +60,7 @@ export class Attempt {
     #next;
     #result;
     #controller;
+    #stop;
     #checkpoints;
     #report;
     #reportedAt;
@@ -79,10 +80,10 @@ export class Attempt {
         return (this.#controller ??= new AbortController()).signal;
     }
     get stopping() {
-        return this.#around.stopping.aborted;
+        return this.#stop?.signal.aborted ?? false;
     }
     get stoppingSignal() {
-        return this.#around.stopping;
+        return (this.#stop ??= new AbortController()).signal;
     }
     get saving() {
         return this.#checkpoints?.ended;
@@ -101,6 +102,9 @@ export class Attempt {
     takeNext() {
         this.#isOver = true;
         return this.#next;
+    }
+    announceStop() {
+        (this.#stop ??= new AbortController()).abort(new Snooze(0, "the worker is stopping"));
     }
     abort(reason) {
         (this.#controller ??= new AbortController()).abort(reason);
@@ -121,7 +125,8 @@ export class Attempt {
             this.#around.logger.warn(`fila: task ${this.id} is done without its result: ${problem}`);
         return { kind: "done", token: this.#leased.lease_token, progress: this.#report, result, next };
     }
-    failed(error) {
+    failed(thrown) {
+        const stop = this.stopping ? this.stoppingSignal.reason : undefined, error = stop && Object(thrown).cause === stop ? stop : thrown;
         const mistake = mistakes.get(error);
         if (mistake)
             this.#around.complain(mistake);

@@ -27,6 +27,7 @@ export class Checkpoints {
         this.over = over;
         this.ended = Promise.resolve();
         this.newest = "";
+        this.sent = 0;
     }
     save(text) {
         this.newest = text;
@@ -36,7 +37,7 @@ export class Checkpoints {
     }
     async send(text) {
         const { task_id, lease_token, lease_duration } = this.leased;
-        const request = { leases: [{ task_id, lease_token, checkpoint_text: text }], lease_duration };
+        const request = { leases: [{ task_id, lease_token, checkpoint_text: text, checkpoint_number: ++this.sent }], lease_duration };
         this.saved = undefined;
         for (;;) {
             try {
@@ -48,7 +49,7 @@ export class Checkpoints {
             }
             catch (caught) {
                 const error = caught;
-                if (error.code === "INVALID_ARGUMENT" && error.message.includes("checkpoint_text")) {
+                if (error.code === "INVALID_ARGUMENT" && error.message.includes("checkpoint_")) {
                     throw new FilaError("Checkpoints need version 0.6.0 on all nodes", "FAILED_PRECONDITION", { reason: "UPGRADE_NEEDED" });
                 }
                 if (!error.temporary || this.over.aborted)

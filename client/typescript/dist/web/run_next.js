@@ -13,8 +13,7 @@ export async function runNext(calls, queue, handler) {
     if (!leased)
         return false;
     const { hooks, calls: { logger, complain } } = queue["client"];
-    const stopping = new AbortController().signal;
-    const attempt = new Attempt(leased, { queue: queue.name, format: queue.format, calls, stopping, logger, complain, report: () => undefined });
+    const attempt = new Attempt(leased, { queue: queue.name, format: queue.format, calls, logger, complain, report: () => undefined });
     const limit = millisecondsIn(leased.time_limit), errors = [];
     const expire = () => attempt.abort(new Error(`task ${attempt.id} has exceeded its time limit of ${limit / 1000} s`));
     const timer = limit ? after(limit, expire) : undefined;

@@ -1,5 +1,4 @@
 import { AsyncResource } from "node:async_hooks";
-import { setMaxListeners } from "node:events";
 import { Attempt } from "./attempt.js";
 import { closed } from "./cluster.js";
 import { millisecondsIn } from "./encoding.js";
@@ -35,7 +34,6 @@ export class Worker {
         this.running = new Map();
         this.timers = {};
         this.context = new AsyncResource("FilaWorker");
-        this.stopping = new AbortController();
         this.onAbort = () => this.beginToStop();
         this.phase = "working";
         this.owesStart = false;
@@ -52,9 +50,8 @@ export class Worker {
         const { concurrency = 1, lease, prefetch, stuck = 30000, backoff, signal } = this.options;
         [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(prefetch, concurrency)];
         const { logger, complain, timeout } = client.calls;
-        setMaxListeners(0, this.stopping.signal);
         this.surroundings = {
-            queue: name, format, calls: client.calls, stopping: this.stopping.signal, logger, complain, backoff,
+            queue: name, format, calls: client.calls, logger, complain, backoff,
             report: (token, progress) => this.send({ kind: "progress", token, progress }),
         };
         this.done = new Promise((resolve, reject) => this.end = () => {
@@ -98,7 +95,8 @@ export class Worker {
             return;
         this.phase = "stopping";
         this.send({ kind: "stop" });
-        this.stopping.abort(new Error("the worker is stopping"));
+        for (const each of this.running.values())
+            each.attempt.announceStop();
         const grace = this.options.grace ?? Infinity;
         this.graceEnds = now() + grace;
         if (grace < Infinity)
