@@ -12,7 +12,7 @@ RUN apt-get -qq update \
  && DEBIAN_FRONTEND=noninteractive apt-get -qq -o Dpkg::Use-Pty=0 satisfy -y --no-install-recommends \
       'libabsl20220623 | libabsl20240722' libgoogle-glog0v6 libgrpc++1.51 libgrpc29 libisal2 libjemalloc2 \
       libprometheus-cpp-core1.0 libprotobuf32 'librocksdb7.8 | librocksdb9.10' libtomlplusplus3 \
-      'libcurl4 | libcurl4t64' ca-certificates tzdata >/dev/null \
+      'libcurl4 | libcurl4t64' libpq5 ca-certificates tzdata >/dev/null \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/* /var/cache/ldconfig/* /var/log/*
 # A volume that is new takes the owner of the directory that it covers.
 RUN useradd --no-log-init --uid 10001 --user-group --no-create-home --home-dir /var/lib/fila --shell /usr/sbin/nologin fila \
@@ -46,9 +46,10 @@ FROM runtime AS node
 COPY --from=build /image/ /
 USER 10001:10001
 # A library that the list above lacks is noticed here.
-# fila loads libcurl only for --post, before it calls a node; nothing listens on port 1.
+# fila loads libcurl only for --post, before it calls a node, and libpq only for outbox; nothing listens on port 1.
 RUN filad --version && fila --help >/dev/null \
- && ! fila work --post http://127.0.0.1:1/ --server 127.0.0.1:1 --timeout 100ms --wait 0s 2>&1 | grep 'needs libcurl'
+ && ! fila work --post http://127.0.0.1:1/ --server 127.0.0.1:1 --timeout 100ms --wait 0s 2>&1 | grep 'needs libcurl' \
+ && fila outbox status --database postgres://127.0.0.1:1 2>&1 | grep -q 'connection to server'
 # Every flag of filad has its variable. A node that is one of several needs FILA_ID, FILA_PEERS and FILA_ADVERTISE too.
 # The host :: is all addresses, of IPv6 and IPv4.
 ENV FILA_HOST=:: FILA_PORT=50051 FILA_JSON_PORT=8000 FILA_ADVERTISE=127.0.0.1:50051 FILA_DATA_DIR=/var/lib/fila

@@ -21,13 +21,14 @@ fila_layer(NAME fila_cli
     settings/staying.cc
     work/left_behind.cc work/output_guard.cc work/parallel_printer.cc work/task_json.cc work/task_printer.cc
     work/work.cc
-  LINK fila_client fila_journal fila_requests fila_store tomlplusplus::tomlplusplus
+    outbox/batch_sender.cc outbox/database.cc outbox/outbox.cc outbox/outbox_table.cc outbox/relay.cc outbox/row_task.cc
+  LINK fila_client fila_journal fila_requests fila_rest_json fila_store tomlplusplus::tomlplusplus
        CLI11::CLI11 nlohmann_json::nlohmann_json absl::str_format
        OpenSSL::SSL ${CMAKE_DL_LIBS})
-# Only their headers: post/libcurl.cc loads these libraries.
-foreach(header curl/curl.h brotli/decode.h zlib.h zstd.h)
+# Only their headers: post/libcurl.cc and outbox/database.cc load these libraries.
+foreach(header curl/curl.h brotli/decode.h zlib.h zstd.h libpq-fe.h)
   string(MAKE_C_IDENTIFIER "FOLDER_OF_${header}" folder)
-  find_path(${folder} ${header} REQUIRED)
+  find_path(${folder} ${header} PATH_SUFFIXES postgresql REQUIRED)
   target_include_directories(fila_cli SYSTEM PUBLIC ${${folder}})
 endforeach()
 

@@ -46,7 +46,7 @@ class CommandLine {
     for (const auto declare :
          {DeclareEnqueue, DeclareWork, DeclareStatus, DeclareHealth, DeclareQueue, DeclareWorker, DeclareTask,
           DeclareSet, DeclareGroup, DeclareSchedule, DeclareDlq, DeclareFailure, DeclareExport, DeclareApply,
-          DeclareCluster, DeclareBench, DeclareInspect, DeclareCompletion}) {
+          DeclareOutbox, DeclareCluster, DeclareBench, DeclareInspect, DeclareCompletion}) {
       declare(fila);
     }
     app_.footer("");

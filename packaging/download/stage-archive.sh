@@ -5,7 +5,7 @@
 # usage: stage-archive.sh DEB WHEEL NEW_DIRECTORY
 set -euo pipefail
 readonly deb=$1 wheel=$2 root=$3
-readonly curl=libcurl.so.4  # fila loads it with dlopen, and only for work --post
+readonly on_demand=(libcurl.so.4 libpq.so.5)  # fila loads them with dlopen, for work --post and for outbox
 
 unpack_package() {
   local package=$root/package
@@ -21,7 +21,7 @@ unpack_package() {
 # Like ldd. The loader looks for a preloaded library in the same places as for dlopen.
 trace_loading() {
   env -u LD_LIBRARY_PATH -u LD_PRELOAD LD_TRACE_LOADED_OBJECTS=1 "$root/bin/filad"
-  env -u LD_LIBRARY_PATH LD_PRELOAD=$curl LD_TRACE_LOADED_OBJECTS=1 "$root/bin/fila"
+  env -u LD_LIBRARY_PATH LD_PRELOAD="${on_demand[*]}" LD_TRACE_LOADED_OBJECTS=1 "$root/bin/fila"
 }
 
 # Prints the libraries that the programs load, except glibc's: those must match the system's loader and name services.
@@ -31,9 +31,11 @@ libraries() {
 }
 
 bundle_libraries() {
-  local outside
+  local outside name
   install -D -m 644 -t "$root/lib" "$@"
-  [[ -e $root/lib/$curl ]] || { echo "stage-archive.sh: this system lacks $curl; install libcurl4" >&2; return 1; }
+  for name in "${on_demand[@]}"; do
+    [[ -e $root/lib/$name ]] || { echo "stage-archive.sh: this system lacks $name; install ${name/.so./}" >&2; return 1; }
+  done
   # Unlike RUNPATH, RPATH also applies to what the libraries load, so they stay unchanged, and it beats LD_LIBRARY_PATH.
   # shellcheck disable=SC2016  # the loader expands it
   patchelf --force-rpath --set-rpath '$ORIGIN/../lib' "$root"/bin/*

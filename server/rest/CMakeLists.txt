@@ -9,7 +9,11 @@ add_custom_command(
   COMMAND ${CMAKE_LINKER} -r -b binary -z noexecstack -o public_api.o public_api.pb
   DEPENDS ${PUBLIC_PROTO_FILES})
 
+# `fila outbox` reads a row's options with these too.
+fila_layer(NAME fila_rest_json SOURCES json_fields.cc json_value.cc
+  LINK fila_server_common nlohmann_json::nlohmann_json absl::statusor absl::str_format absl::strings)
+
 fila_layer(NAME fila_rest
   SOURCES always_answered.cc call.cc openapi.cc rest_api.cc routes.cc translation.cc ${CMAKE_CURRENT_BINARY_DIR}/public_api.o
-          json_fields.cc json_value.cc payload_form.cc page_entry.cc
-  LINK fila_requests fila_server_common fila_http fila_services nlohmann_json::nlohmann_json absl::statusor absl::str_format absl::strings)
+          payload_form.cc page_entry.cc
+  LINK fila_rest_json fila_requests fila_server_common fila_http fila_services nlohmann_json::nlohmann_json absl::statusor absl::str_format absl::strings)

@@ -88,6 +88,9 @@ class Folder(unittest.TestCase):
     def test_has_a_package_that_depends_on_libcurl(self):
         self.assertRegex(run("dpkg-deb", "--field", downloaded("*.deb"), "Depends"), r"libcurl4 [^,]*\| libcurl4t64")
 
+    def test_has_a_package_that_depends_on_libpq(self):
+        self.assertIn("libpq5", run("dpkg-deb", "--field", downloaded("*.deb"), "Depends"))
+
     def test_has_the_protos_and_examples_that_its_manual_links_to(self):
         manual = UNPACKED / "share/doc/fila"
         links = {os.path.relpath(page.parent / link, manual) for page in manual.rglob("*.md")
@@ -167,7 +170,7 @@ class Licenses(unittest.TestCase):
     def test_cover_each_bundled_file(self):
         listed = {os.path.basename(path) for path in run("dpkg-query", "--listfiles", *self.source_of).splitlines()}
         libraries = set(os.listdir(UNPACKED / "lib"))
-        self.assertLess({"libcurl.so.4", "libssl.so.3"}, libraries)
+        self.assertLess({"libcurl.so.4", "libpq.so.5", "libssl.so.3"}, libraries)
         self.assertEqual((libraries | {"tzdata.zi"}) - listed, set())
 
     def test_cover_each_library_that_the_programs_include(self):
@@ -321,13 +324,17 @@ class BareSystem:
             bin/filad --data_dir ~/data --tls_cert /pki/node-1.pem --tls_key /pki/node-1.key 2>~/log &""",
                   f"--volume={PKI}/ca.pem:/etc/pki/tls/certs/ca-bundle.crt:ro")
 
+    def test_calls_a_database_with_its_own_libpq(self):
+        printed = self.shell("LD_DEBUG=libs bin/fila outbox status --database postgres://127.0.0.1:1 2>&1 || true")
+        self.assertRegex(printed, r"(?s)calling init: /read only/\S*lib/libpq.so.5.*connection to server")
+
     def test_needs_libcurl_only_to_post(self):
         printed = self.shell("""
             mkdir ~/copy; cp -r bin ~/copy; cp -rs "$PWD/lib" ~/copy; cd ~/copy
             bin/filad --data_dir ~/data 2>~/log &
             bin/fila enqueue first; bin/fila enqueue second
             LD_DEBUG=libs bin/fila work 2>~/loaded
-            grep -q libssl ~/loaded; if grep libcurl ~/loaded; then exit 1; fi
+            grep -q libssl ~/loaded; if grep -e libcurl -e libpq ~/loaded; then exit 1; fi
             chmod u+w lib; rm lib/libcurl.so.4
             if bin/fila work --post http://127.0.0.1:8080/; then exit 1; fi
             bin/fila work""")

@@ -47,6 +47,7 @@ ARROWS = {
     "client/cli/cluster": COMMAND,
     "client/cli/queues": COMMAND,
     "client/cli/settings": {"client/cli/queues", *COMMAND},
+    "client/cli/outbox": COMMAND,
     "client/cli/exec": COMMAND,
     "client/cli/post": {"client/cli/exec", *COMMAND},
     "client/cli/work": {"client/cli/exec", "client/cli/post", *COMMAND},
@@ -60,6 +61,8 @@ INTERFACES = {
     "server/transport": {"server/queue/apply_version.h"},
     # `fila apply` checks a file by the nodes' own rules.
     "client/cli/settings": {"server/requests/queue_changes.h", "server/requests/schedule_plan.h"},
+    # A row's options are spelled as in the HTTP API. Delayed rows keep their order as imported tasks do.
+    "client/cli/outbox": {"server/rest/json_fields.h", "client/cli/queues/due_order.h"},
     # `fila inspect` and `fila cluster snapshot --data-dir` read a stopped node's disk.
     "client/cli/cluster": {
         "server/journal/data_directory.h", "server/journal/journal.h", "server/store/live_store.h",
@@ -80,6 +83,7 @@ LIBRARIES = {
     r"openssl/": ("server/security/", "client/cpp/cluster/security.cc", "client/cli/post/webhook.cc", "client/cli/post/http_tls.cc",
                   "server/http/tls_stream.h"),
     r"curl/|brotli/|zlib\.h|zstd\.h": ("client/cli/post/",),
+    r"libpq": ("client/cli/outbox/database.cc",),
     r"nlohmann/": ("client/", "server/gateway/legacy_message.cc", "server/connections/stream_meter.cc", "server/dashboard.cc", "server/rest/openapi.cc", "server/rest/json_value.cc"),
     r"boost/": ("server/http/", "server/gateway/gateway.cc", "server/gateway/session.", "server/gateway/text_dequeue."),
     r"systemd/": ("server/service_reporter.cc",),

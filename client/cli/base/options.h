@@ -136,6 +136,7 @@ void DeclareCatchUp(Command cluster);
 void DeclareCanStop(Command cluster);
 void DeclareSnapshot(Command cluster);
 void DeclareEvents(Command cluster);
+void DeclareOutbox(Command fila);
 void DeclareBench(Command fila);
 void DeclareInspect(Command fila);
 void DeclareCompletion(Command fila);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/spellings.h"
@@ -32,6 +33,13 @@ size_t Distance(std::string_view a, std::string_view b) {
 
 bool IsOption(const std::string& word) { return word.size() > 1 && word[0] == '-'; }
 
+// A database's address can have a password.
+std::string QuotedWord(const std::string& word) {
+  const bool is_secret =
+      absl::StrContains(word, "password=") || (absl::StrContains(word, "://") && absl::StrContains(word, '@'));
+  return absl::StrCat("\"", is_secret ? "***" : word, "\"");
+}
+
 std::string DidYouMean(const std::string& meant) {
   return meant.empty() ? "" : absl::StrCat("; did you mean ", meant, "?");
 }
@@ -47,7 +55,7 @@ std::string DescribeOption(const std::string& option, const CLI::App& app, const
   std::string meant = MeantBy(command, name);
   if (meant.empty()) meant = Closest(name, names);
   const bool maybe_id = meant.empty() && command.get_option_no_throw("task-id") != nullptr;
-  return absl::StrCat("there is no option \"", name, "\"", DidYouMean(meant),
+  return absl::StrCat("there is no option ", QuotedWord(name), DidYouMean(meant),
                       maybe_id ? "; put -- before an id that starts with a dash" : "");
 }
 
@@ -60,7 +68,7 @@ std::string DescribeExtra(const std::string& word, const CLI::App& command) {
   const auto has_text = [](const CLI::Option* option) {
     return option->count() > 0 && option->get_items_expected_max() > 0 && option->get_name() != "--queue";
   };
-  std::string what = absl::StrCat("\"", word, "\" is one argument too many");
+  std::string what = QuotedWord(word) + " is one argument too many";
   if (lacks("--queue")) {
     what += "; a queue needs --queue";
   } else if (lacks("--state")) {
@@ -79,7 +87,7 @@ std::string DescribeExtra(const std::string& word, const CLI::App& command) {
 std::string DescribeStray(const std::string& word, const CLI::App& app, const CLI::App& command) {
   if (IsOption(word)) return DescribeOption(word, app, command);
   if (command.get_require_subcommand_min() == 0) return DescribeExtra(word, command);
-  const std::string unknown = absl::StrCat("there is no command \"", word, "\"");
+  const std::string unknown = "there is no command " + QuotedWord(word);
   if (const std::string meant = MeantBy(command, word); !meant.empty()) return unknown + DidYouMean(meant);
   std::vector<std::string> names;
   for (const CLI::App* known : command.get_subcommands(nullptr)) names.push_back(known->get_name());

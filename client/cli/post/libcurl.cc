@@ -9,19 +9,13 @@ namespace {
 
 constexpr unsigned kLibcurlVersionMin = 0x075800;  // 7.88
 
-void* LibcurlHandle() {
-  static void* const handle = dlopen("libcurl.so.4", RTLD_NOW);
-  return handle;
-}
-
 absl::Status StartLibcurl() {
   const auto needed = [](const auto&... why) {
     return absl::FailedPreconditionError(
         absl::StrCat("--post needs libcurl 7.88 or later (on Debian, the package libcurl4): ", why...));
   };
-  if (LibcurlHandle() == nullptr) return needed(dlerror());
   const auto version_info = FILA_LOADED(curl_version_info);
-  if (version_info == nullptr) return needed("libcurl.so.4 is another library");
+  if (version_info == nullptr) return needed(dlerror());
   const curl_version_info_data& found = *version_info(CURLVERSION_NOW);
   if (found.version_num < kLibcurlVersionMin) return needed("this system has ", found.version);
   const CURLcode started = FILA_LOADED(curl_global_init)(CURL_GLOBAL_DEFAULT);
@@ -34,7 +28,5 @@ absl::Status LoadLibcurl() {
   static const absl::Status status = StartLibcurl();
   return status;
 }
-
-void* FindLoaded(const char* name) { return dlsym(LibcurlHandle(), name); }
 
 }  // namespace fila::cli

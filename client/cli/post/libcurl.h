@@ -8,20 +8,15 @@
 #include <memory>
 
 #include "absl/status/status.h"
+#include "client/cli/base/loaded_library.h"
 
-// The function `name` of those libraries, as its header declares it; null if there is none. Needs LoadLibcurl.
-#define FILA_LOADED(name)                                                                           \
-  ([] {                                                                                             \
-    static const auto function = reinterpret_cast<decltype(&(name))>(fila::cli::FindLoaded(#name)); \
-    return function;                                                                                \
-  }())
+// A function of those libraries. Needs LoadLibcurl.
+#define FILA_LOADED(name) FILA_LOADED_FROM("libcurl.so.4", name)
 
 namespace fila::cli {
 
 // FAILED_PRECONDITION if libcurl is missing or too old. It stays loaded. Thread-safe, and can be repeated.
 absl::Status LoadLibcurl();
-
-void* FindLoaded(const char* name);
 
 struct CurlDeleter {
   void operator()(char* text) const { FILA_LOADED(curl_free)(text); }

@@ -1,0 +1,99 @@
+// The table fila_outbox, and the SQL with which a relay works on it. Not thread-safe.
+//
+// A relay deletes what it has sent, and keeps no position: a row with a low id can commit late. It reads, sends and
+// deletes under one lock, so relays take turns. The lock belongs to a transaction, which the database ends if the relay
+// dies or falls silent. Any error ends it too.
+#ifndef FILA_CLIENT_CLI_OUTBOX_OUTBOX_TABLE_H_
+#define FILA_CLIENT_CLI_OUTBOX_OUTBOX_TABLE_H_
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "client/cli/outbox/database.h"
+
+namespace fila::cli {
+
+extern const char kOutboxSchema[];
+
+inline constexpr size_t kRoundRowsMax = 1000;
+inline constexpr size_t kRowPayloadBytesMax = size_t{8} << 20;    // no node accepts more
+inline constexpr size_t kRowOptionsBytesMax = size_t{128} << 10;  // valid options are shorter
+// After KeepLock, the lock lasts for a call that takes this long.
+inline constexpr absl::Duration kLockedCallMax = absl::Seconds(5);
+
+// After a failover of the database, a new row can get the id of a lost one. So the time is a part of the key.
+struct RowKey {
+  std::string id;
+  std::string created;  // as the database prints it
+};
+
+struct OutboxRow {
+  RowKey key;
+  absl::Time created;  // by the database's clock
+  std::string queue;
+  std::string task_id;
+  size_t payload_bytes = 0;
+  std::string payload;  // empty if it is too large
+  std::string options;  // JSON; empty if they are too large
+  std::string waits_for;
+};
+
+// What a relay has yet to write down about a row.
+struct RowFate {
+  enum class Kind { kRelayed, kRefused, kWaits };
+  RowKey key;
+  Kind kind = Kind::kRelayed;
+  std::string why = {};
+};
+
+class OutboxTable {
+ public:
+  struct Queues {
+    std::vector<std::string> names;  // sorted
+    bool more = false;
+    absl::Duration cost;  // for the database
+  };
+  struct Share {
+    std::string queue;
+    size_t rows = 0;
+  };
+  struct Rows {
+    std::vector<OutboxRow> rows;
+    bool more = false;  // a limit of the round was reached
+  };
+
+  explicit OutboxTable(Database& database) : database_(database) {}
+
+  // Settles, and fails if this user could not do so later. Rows would then be sent again and again.
+  absl::Status Open(const std::vector<RowFate>& fates);
+  // The queues that have waiting rows. Needs no lock.
+  absl::StatusOr<Queues> FindQueues(const std::optional<std::string>& after);
+  // False if another relay has the lock.
+  absl::StatusOr<bool> Lock();
+  // The first rows of one queue after the other, up to a round's limits on rows and bytes.
+  absl::StatusOr<Rows> Read(const std::vector<Share>& shares);
+  // Fails if the lock is lost, as after a long pause of this process. Another relay may then have sent the rows.
+  absl::Status KeepLock();
+  // Writes the fates, and releases the lock.
+  absl::Status Settle(const std::vector<RowFate>& fates);
+
+  // The database's clock, as of the last Lock. It is behind by at most clock_lag().
+  absl::Time Now() const { return SinceBoot() + clock_offset_; }
+  absl::Duration clock_lag() const { return clock_lag_; }
+
+ private:
+  std::string Begin() const;
+
+  Database& database_;
+  absl::Time lock_confirmed_;
+  absl::Duration clock_offset_;
+  absl::Duration clock_lag_;
+};
+
+}  // namespace fila::cli
+
+#endif  // FILA_CLIENT_CLI_OUTBOX_OUTBOX_TABLE_H_

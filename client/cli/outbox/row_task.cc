@@ -1,0 +1,73 @@
+#include "client/cli/outbox/row_task.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "client/cli/base/arguments.h"
+#include "common/proto/proto_time.h"
+#include "common/text/names.h"
+#include "server/rest/json_fields.h"
+
+namespace fila::cli {
+namespace {
+
+constexpr absl::Duration kRowTtlMin = absl::Seconds(1);
+
+absl::Status BadRow(const auto&... why) { return absl::InvalidArgumentError(absl::StrCat(why...)); }
+
+absl::Status ReadRowOptions(const std::string& json, v1::NewTask& task) {
+  if (json == "null") return absl::OkStatus();
+  if (json.empty() || json.size() >= kRowOptionsBytesMax)
+    return BadRow("options is too large; headers can have 16 KiB");
+  absl::StatusOr<rest::JsonValue> fields = rest::ParseJson(json);
+  if (!fields.ok()) return BadRow("options ", fields.status().message());
+  if (fields->kind != rest::JsonValue::Kind::kObject) return BadRow(R"(options must be an object, as {"priority":5})");
+  if (const absl::Status read = rest::ReadFields(*std::move(fields), "", &task); !read.ok()) {
+    return BadRow("in options, ", absl::StripPrefix(read.message(), "In the request, "));
+  }
+  if (task.queue().empty() && task.payload().empty()) return absl::OkStatus();
+  return BadRow("the queue and the payload belong in their columns, not in options");
+}
+
+// A valid `duration` becomes at least `least`.
+void Shorten(google::protobuf::Duration& duration, absl::Duration by, absl::Duration least) {
+  const absl::Duration given = FromProto(duration);
+  if (given >= least && given <= kScheduleMax) duration = ToProto(std::max(given - by, least));
+}
+
+}  // namespace
+
+absl::StatusOr<v1::NewTask> TaskOfRow(OutboxRow& row) {
+  if (!IsQueueName(row.queue)) {
+    return BadRow("queue must be 1-80 lower-case letters, digits, dots, underscores and dashes, ",
+                  "with a letter or digit at both ends");
+  }
+  if (row.payload_bytes > kRowPayloadBytesMax) {
+    return BadRow("payload has ", row.payload_bytes,
+                  " bytes, more than the nodes allow (--max_payload_bytes, 1 MiB by default)");
+  }
+  v1::NewTask task;
+  if (absl::Status read = ReadRowOptions(row.options, task); !read.ok()) return read;
+  if (task.task_id().empty()) task.set_task_id(row.task_id);
+  // Without an id, each repeat would add another task.
+  if (task.task_id().empty() || !IsUtf8(task.task_id())) return BadRow("task_id must be 1-128 bytes of text");
+  task.set_payload(std::move(row.payload));
+  return task;
+}
+
+void CountFromInsert(absl::Duration age, v1::NewTask& task) {
+  const absl::Duration ttl = FromProto(task.ttl());
+  if (task.has_delay()) Shorten(*task.mutable_delay(), age, absl::ZeroDuration());
+  if (task.has_max_delay()) Shorten(*task.mutable_max_delay(), age, absl::Microseconds(1));
+  if (task.has_ttl()) Shorten(*task.mutable_ttl(), age, kRowTtlMin);
+  if (ttl < kRowTtlMin || ttl > std::min(age, kScheduleMax)) return;
+  // It has expired in the table. If it expires again before it is due, its queue treats it like any expired task. It
+  // must not replace a task that can still run.
+  *task.mutable_delay() = ToProto(2 * kRowTtlMin);
+  task.clear_replace_key();
+  task.clear_max_delay();
+}
+
+}  // namespace fila::cli

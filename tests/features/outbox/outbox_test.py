@@ -1,0 +1,452 @@
+#!/usr/bin/python3
+"""`fila outbox` with real PostgreSQL, PgBouncer and nodes (docs/guide/outbox.md)."""
+
+import base64
+import contextlib
+import datetime
+import itertools
+import os
+import signal
+import sys
+import threading
+import time
+import unittest
+from typing import Any
+
+sys.path.append(f"{sys.path[0]}/../..")
+
+import psycopg2
+from documents.transcript_test import play, steps
+from harness import FILA, PROGRAMS, TOP, free_address, freeze, main, output_of, wait_until
+from harness.cluster import Cluster, caller
+from harness.postgres import Postgres, without_libpq_settings
+from relays import Outbox, Relay
+
+POSTGRES, NODE = Postgres(), Cluster(ids=(1,))
+TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+
+
+def setUpModule() -> None:
+    unittest.enterModuleContext(POSTGRES)
+    unittest.enterModuleContext(NODE)
+
+
+def numbers(count: int) -> list[str]:
+    return [str(number) for number in range(count)]
+
+
+class Case(unittest.TestCase):
+    def setUp(self) -> None:
+        self.outbox = self.enterContext(Outbox(POSTGRES, NODE))
+        self.queue = self.outbox.name
+
+    def task(self, task_id: str) -> Any:
+        return NODE.call(f"queues/{self.queue}/tasks/{task_id}")
+
+    def seconds_until(self, field: str, task_id: str) -> float:
+        task = self.task(task_id)["task"]
+        return (datetime.datetime.fromisoformat(task[field]) -
+                datetime.datetime.fromisoformat(task["enqueue_time"])).total_seconds()
+
+
+class Guide(Case):
+    def test_prints_what_it_shows(self) -> None:
+        self.outbox.sql("DROP TABLE fila_outbox")
+        environment = without_libpq_settings(NODE.environment) | {
+            "DATABASE_URL": self.outbox.url, "PATH": f"{PROGRAMS}:{os.environ['PATH']}"}
+        shown = steps((TOP / "docs/guide/outbox.md").read_text())
+        self.assertGreater(len(shown), 8)
+        self.assertIsNone(play(shown, NODE.port(1), NODE.folder, environment))
+
+
+class Rows(Case):
+    def test_payloads_arrive_unchanged(self) -> None:
+        texts = ["C:\\new\\x41", "it's \"ação\" 🙂\n", '{"a":1}', ""]
+        for text in [*texts, None]:
+            self.outbox.add(self.queue, text)
+        binary = bytes(range(256)) * 9
+        self.outbox.sql("INSERT INTO fila_outbox (queue, task_id, payload_bytes) VALUES (%s, 'b', %s)", self.queue, binary)
+        relay = self.outbox.relay()
+        self.assertEqual(self.outbox.take(self.queue, 5), [*texts, ""])
+        self.assertEqual(base64.b64decode(self.task("b")["payload"]), binary)
+        self.assertEqual((relay.stop(), self.outbox.waiting()), (0, 0))
+
+    def test_options_are_those_of_the_http_api(self) -> None:
+        NODE.fila("set", "open", self.queue, "--queue", f"{self.queue}-done")
+        options = {"headers": {"to": "ana"}, "priority": 7, "group": "g", "timeLimit": "90s", "set": self.queue,
+                   "traceparent": TRACE, "tracestate": "a=b", "task_id": "all"}
+        self.outbox.add(self.queue, "", options)
+        later = datetime.datetime.now(datetime.UTC) + datetime.timedelta(hours=1)
+        self.outbox.add(self.queue, "", {"task_id": "at", "deliver_at": later.isoformat(), "group": None})
+        self.outbox.relay()
+        self.outbox.drain()
+        found = self.task("all")
+        self.assertEqual([found["task"][name] for name in ("priority", "group", "time_limit", "set")],
+                         [7, "g", "90s", self.queue])
+        self.assertEqual((found["headers"], found["traceparent"], found["tracestate"]), ({"to": "ana"}, TRACE, "a=b"))
+        self.assertAlmostEqual(self.seconds_until("due_time", "at"), 3600, delta=120)
+
+    def test_times_count_from_the_insert(self) -> None:
+        self.outbox.add(self.queue, "", {"task_id": "later", "delay": "3600s", "ttl": "7200s"})
+        self.outbox.add(self.queue, "", {"task_id": "key", "delay": "9000s", "replace_key": "k", "max_delay": "2400s"})
+        self.outbox.add(self.queue, "expired", {"task_id": "expired", "ttl": "600s"})
+        self.outbox.add(self.queue, "due", {"delay": "600s"})
+        self.outbox.sql("UPDATE fila_outbox SET created_at = created_at - interval '1200 s'")
+        self.outbox.relay()
+        self.assertEqual(self.outbox.take(self.queue, 1), ["due"])
+        for field, task_id, seconds in (("due_time", "later", 2400), ("expire_time", "later", 6000),
+                                        ("due_time", "key", 1200)):
+            self.assertAlmostEqual(self.seconds_until(field, task_id), seconds, delta=120)
+        wait_until("it is a dead letter", lambda: self.task("expired")["task"]["state"] == "TASK_STATE_DEAD")
+
+    def test_a_late_commit_arrives_and_a_rollback_does_not(self) -> None:
+        late, undone = self.outbox.transaction(), self.outbox.transaction()
+        for cursor, payload in ((undone, "undone"), (late, "late")):
+            cursor.execute("INSERT INTO fila_outbox (queue, payload) VALUES (%s, %s)", (self.queue, payload))
+        self.outbox.add(self.queue, "prompt")
+        self.outbox.relay()
+        self.outbox.drain()
+        undone.connection.rollback()
+        late.connection.commit()
+        self.outbox.drain()
+        self.assertEqual((self.outbox.take(self.queue, 2), self.outbox.added(self.queue)), (["prompt", "late"], 2))
+
+    def test_bad_rows_stay_and_hold_up_nothing(self) -> None:
+        bad: list[tuple[str, str, object, str]] = [
+            ("No Queue'\\", "", None, "queue must be"), ("", "", None, "queue must be"), ("-", "", None, "queue must be"),
+            *((self.queue, payload, options, error) for payload, options, error in [
+                ("x" * 1_100_000, None, "^payload: must have at most .*PAYLOAD_TOO_LARGE"),
+                ("", {"prio": 1}, '"prio" is no field'), ("", {"priority": 10}, "^priority: must be 0-9"),
+                ("", {"delay": 30}, "delay must be a duration"), ("", {"delay": "-5s"}, "DELAY_OUT_OF_RANGE"),
+                ("", {"ttl": "0.1s"}, "TTL_OUT_OF_RANGE"), ("", "{}", "must be an object"),
+                ("", {"queue": "other"}, "in their columns"), ("", {"headers": {"a": "b" * 200_000}}, "too large"),
+                ("other", {"task_id": "first"}, "TASK_ID_CONFLICT"), ("", {"set": "none"}, "SET_NOT_OPEN")])]
+        for _ in range(2):
+            self.outbox.add(self.queue, "first", {"task_id": "first"})
+        for number, (queue, payload, options, _) in enumerate(bad):
+            self.outbox.add(queue, payload, options)
+            self.outbox.add(self.queue, str(number))
+        self.outbox.sql("INSERT INTO fila_outbox (queue, task_id) VALUES (%s, '')", self.queue)
+        relay = self.outbox.relay()
+        self.outbox.drain()
+        self.assertEqual(self.outbox.take(self.queue, len(bad) + 1), ["first", *numbers(len(bad))])
+        for error, expected in zip(self.outbox.errors(), [*(row[3] for row in bad), "task_id must be"], strict=True):
+            self.assertRegex(error, expected)
+        self.assertEqual(relay.log().count(f"for queue {self.queue}:"), 1)
+        status = self.outbox.status("--limit", "2")
+        self.assertEqual((status["waiting"], status["refused"]), (0, len(bad) + 1))
+        self.assertEqual([row["error"] for row in status["refused_rows"]], self.outbox.errors()[:2])
+
+    def test_a_full_queue_holds_up_only_itself_and_keeps_its_order(self) -> None:
+        NODE.fila("queue", "create", self.queue, "--max-bytes", "3000")
+        payloads = [str(number).ljust(2000 if number % 3 == 0 else 1) for number in range(18)]
+        for payload in payloads:
+            self.outbox.add(self.queue, payload)
+        relay = self.outbox.relay()
+        self.assertIn("QUEUE_FULL", wait_until("the status says why", lambda: self.outbox.waits_for(self.queue)))
+        for other in (f"a-{self.queue}", f"z-{self.queue}"):
+            self.outbox.add(other, "passes")
+            self.assertEqual(self.outbox.take(other, 1), ["passes"])
+        self.outbox.drain(left=15)  # the small rows would fit
+        self.assertGreater(self.outbox.status()["oldest_seconds"], 0)
+        self.assertEqual(self.outbox.take(self.queue, 18), payloads)
+        self.assertEqual(relay.log().count("QUEUE_FULL"), 1)
+
+
+class Connections(Case):
+    def test_libpqs_settings_work_and_no_password_is_shown(self) -> None:
+        user, port = f"{self.queue}_relay", str(POSTGRES.port)
+        self.outbox.sql(f"CREATE USER {user} PASSWORD 'se@cret'; GRANT SELECT, UPDATE, DELETE ON fila_outbox TO {user}")
+        passwords = NODE.folder / "pgpass"
+        passwords.write_text(f"*:*:*:{user}:se@cret\n")
+        passwords.chmod(0o600)
+        url = f"postgres://{user}:se%40cret@127.0.0.1:{port}/{self.queue}"
+        for target, environment in [
+                (url, {}), ("", {"PGDATABASE": url}),
+                (f"host=127.0.0.1 port={port} user={user} dbname={self.queue}", {"PGPASSFILE": str(passwords)}),
+                ("", {"PGHOST": "127.0.0.1", "PGPORT": port, "PGUSER": user, "PGDATABASE": self.queue,
+                      "PGPASSWORD": "se@cret"})]:
+            self.outbox.add(self.queue)
+            relay = self.outbox.relay(url=target, **environment)
+            self.outbox.drain()
+            self.assertEqual((relay.stop(), relay.log()), (0, "fila: relaying the rows of fila_outbox\n"))
+        for words in ([url.replace("se%40", "wrong")], [url.replace("%40", "@")], [url.replace("%40", "/")],
+                      [url.replace("%40", "%")], [url.replace("postgres:", "postgresql+psycopg2:")],
+                      ["port=1", "password=secret"], ["password=se cret"], [url, url], ["--databse", url]):
+            done = NODE.run("outbox", "status", *words)
+            self.assertNotEqual(done.returncode, 0)
+            self.assertRegex(done.stderr, r"\Afila: .+\n\Z")
+            self.assertNotIn("cret", done.stdout + done.stderr)
+
+    def test_libpq_is_loaded_only_for_the_outbox(self) -> None:
+        folder = NODE.folder / "libraries"
+        folder.mkdir()
+        (folder / "libpq.so.5").write_text("not a library")
+        broken = f"LD_LIBRARY_PATH={folder} fila"
+        self.assertIn("CREATE TABLE", NODE.shell(f"{broken} status >/dev/null && {broken} outbox schema"))
+        self.assertRegex(NODE.shell(f"! {broken} outbox run {self.outbox.url} 2>&1"), "needs libpq .*libpq.so.5")
+
+    def test_it_waits_for_its_table_and_sends_nothing_that_it_cannot_delete(self) -> None:
+        user = f"{self.queue}_reader"
+        self.outbox.sql(f"DROP TABLE fila_outbox; CREATE USER {user} PASSWORD 'p'")
+        relay = self.outbox.relay(url=self.outbox.url.replace("postgres@", f"{user}:p@"))
+        relay.wait_for("fila outbox schema prints")
+        self.outbox.sql(2 * output_of(FILA, "outbox", "schema") + f"GRANT SELECT, UPDATE ON fila_outbox TO {user};"
+                        f"INSERT INTO fila_outbox (queue) VALUES ('{self.queue}')")
+        relay.wait_for("permission denied")
+        self.assertNotIn(self.queue, [queue["queue"] for queue in NODE.json("queue", "list")])
+        self.outbox.sql(f"GRANT DELETE ON fila_outbox TO {user}")
+        self.outbox.drain()
+
+    def test_other_encodings_work(self) -> None:
+        latin = self.enterContext(Outbox(POSTGRES, NODE, encoding="LATIN1"))
+        latin.add(latin.name, "ação")
+        latin.relay()
+        self.assertEqual(latin.take(latin.name, 1), ["ação"])
+        raw = self.enterContext(Outbox(POSTGRES, NODE, encoding="SQL_ASCII"))
+        raw.sql(rf"INSERT INTO fila_outbox (queue, task_id) VALUES (E'\xff', 'a'), ('{raw.name}', E'\xff')")
+        raw.add(raw.name, "good")
+        raw.relay()
+        raw.drain()
+        self.assertEqual((raw.take(raw.name, 1), raw.status()["refused"]), (["good"], 2))
+
+
+class Holds(Case):
+    def test_a_paused_queue_waits(self) -> None:
+        NODE.fila("queue", "create", self.queue)
+        NODE.fila("queue", "pause", self.queue, "--enqueues")
+        self.outbox.fill(1500, f"'{self.queue}'")
+        self.outbox.relay()
+        self.assertIn("QUEUE_PAUSED", wait_until("the status says why", lambda: self.outbox.waits_for(self.queue)))
+        NODE.fila("queue", "resume", self.queue)
+        self.assertEqual(self.outbox.take(self.queue, 1500), numbers(1500))
+
+    def test_forbidden_queues_wait_without_a_flood_of_lines(self) -> None:
+        cluster = Cluster(ids=(1,)).guard("boss", caller("boss", "boss", admin=["*"]),
+                                          caller("relay", "relay", enqueue=["open"]))
+        outbox = self.enterContext(Outbox(POSTGRES, self.enterContext(cluster)))
+        (cluster.folder / "relay").write_text("relay")
+        outbox.fill(2400, "'closed-' || i / 2")
+        outbox.fill(3, "'open'")
+        relay = outbox.relay("--token-file", str(cluster.folder / "relay"))
+        outbox.drain(left=2400)
+        self.assertIn("PERMISSION_DENIED", outbox.waits_for("closed-7"))
+        self.assertLess(relay.log().count("\n"), 15)
+        outbox.relay()
+        outbox.drain()
+        self.assertEqual((outbox.errors(), outbox.added("closed-7")), ([], 2))
+
+    def test_rows_wait_for_disk_space(self) -> None:
+        cluster = self.enterContext(Cluster(ids=(1,), flags=("--min_free_disk", "1000TiB")))
+        outbox = self.enterContext(Outbox(POSTGRES, cluster))
+        outbox.fill(10, "'q'")
+        outbox.relay()
+        wait_until("the status says why", lambda: "DISK_LOW" in outbox.waits_for("q"))
+        cluster.kill(1)
+        cluster.flags = ()
+        cluster.start_all()
+        self.assertEqual(outbox.take("q", 10), numbers(10))
+
+
+class Sizes(Case):
+    def test_huge_rows_and_a_large_backlog_need_little_memory(self) -> None:
+        self.outbox.fill(1, f"'{self.queue}'", "repeat('x', 200000000)")
+        self.outbox.fill(1, f"'{self.queue}'", "''", "jsonb_build_object('group', repeat('x', 200000000))")
+        self.outbox.fill(3, f"'{self.queue}'", "repeat('x', 8 << 20)")
+        self.outbox.fill(300, f"'{self.queue}'", "repeat('x', 500000)")
+        relay = self.outbox.relay()
+        self.outbox.drain()
+        self.assertEqual((self.outbox.added(self.queue), len(self.outbox.errors())), (300, 5))
+        self.assertIn("payload has 200000000 bytes", self.outbox.errors()[0])
+        self.assertLess(relay.peak_mib(), 100)
+
+    def test_many_queues_keep_their_order(self) -> None:
+        self.outbox.fill(7500, f"'{self.queue}-' || i % 2500", "i / 2500")
+        self.outbox.relay()
+        self.outbox.drain()
+        for number in (0, 999, 1000, 2499):
+            self.assertEqual(self.outbox.take(f"{self.queue}-{number}", 3), numbers(3))
+
+    def test_rows_with_the_same_delay_keep_their_order(self) -> None:
+        self.outbox.relay().wait_for("relaying")
+        self.outbox.fill(10_000, f"'{self.queue}'", "i", """'{"delay": "3s", "group": "g"}'""")
+        self.assertEqual(self.outbox.take(self.queue, 10_000), numbers(10_000))
+
+    def test_an_idle_relay_reads_neither_refused_rows_nor_the_backlog_of_a_full_queue(self) -> None:
+        def counts() -> tuple[Any, ...]:
+            return self.outbox.sql("SELECT idx_scan, seq_tup_read + (SELECT sum(idx_tup_read) FROM pg_stat_user_indexes) "
+                                   "FROM pg_stat_user_tables")[0]
+
+        NODE.fila("queue", "create", self.queue, "--max-tasks", "1")
+        self.outbox.fill(30_000, f"'{self.queue}'")
+        self.outbox.sql("ANALYZE; INSERT INTO fila_outbox (queue, error) SELECT 'bad', 'x' FROM generate_series(1, 30000)")
+        self.outbox.relay()
+        self.outbox.add(f"z-{self.queue}", "passes")
+        self.assertEqual(self.outbox.take(f"z-{self.queue}", 1), ["passes"])
+        wait_until("it has looked a hundred times", lambda: counts()[0] > 200)
+        self.assertLess(counts()[1], 10_000)
+
+
+class Writers(contextlib.AbstractContextManager["Writers"]):
+    """Commit numbered rows to the queue q, also late, and roll others back. Each row is a counter's next number."""
+
+    def __init__(self, outbox: Outbox) -> None:
+        self.outbox, self.over = outbox, threading.Event()
+        outbox.sql("CREATE TABLE counters AS SELECT generate_series(0, 2) AS writer, 0 AS rows")
+        self.threads = [threading.Thread(target=self.write, args=(writer,)) for writer in range(3)]
+        for thread in self.threads:
+            thread.start()
+
+    def write(self, writer: int) -> None:
+        while not self.over.wait(0.05):
+            with contextlib.suppress(psycopg2.Error), contextlib.closing(psycopg2.connect(self.outbox.url)) as connection:
+                for turn in itertools.takewhile(lambda _: not self.over.is_set(), itertools.count()):
+                    connection.cursor().execute(f"""
+                        WITH counter AS (UPDATE counters SET rows = rows + 5 WHERE writer = {writer} RETURNING rows)
+                        INSERT INTO fila_outbox (queue, payload)
+                        SELECT 'q', '{writer} ' || generate_series(rows - 5, rows - 1) FROM counter""")
+                    self.over.wait(0.005 + 0.03 * writer)
+                    (connection.rollback if turn % 5 == 4 else connection.commit)()
+
+    def wait_for_more(self) -> None:
+        """Until a task arrives whose row was committed after this call."""
+        wanted = self.outbox.sql("SELECT sum(rows) FROM counters")[0][0] + 50
+        wait_until("more tasks arrive", lambda: self.outbox.cluster.json("queue", "list") and self.outbox.added("q") > wanted)
+
+    def __exit__(self, *_: object) -> None:
+        self.over.set()
+        for thread in self.threads:
+            thread.join()
+
+    def check(self, case: unittest.TestCase) -> None:
+        self.outbox.drain()
+        counters = dict(self.outbox.sql("SELECT writer, rows FROM counters"))
+        case.assertEqual(self.outbox.added("q"), sum(counters.values()))
+        taken = [payload.split() for payload in self.outbox.take("q", sum(counters.values()))]
+        for writer, rows in counters.items():
+            case.assertEqual([number for by, number in taken if by == str(writer)], numbers(rows))
+
+
+class Faults(unittest.TestCase):
+    def start(self, *ids: int) -> None:
+        self.postgres, self.cluster = self.enterContext(Postgres()), self.enterContext(Cluster(ids))
+        self.outbox = self.enterContext(Outbox(self.postgres, self.cluster, shared=True))
+
+    def survive_kills(self, url: str) -> None:
+        relays = [self.outbox.relay(url=url) for _ in range(2)]
+        with Writers(self.outbox) as writers:
+            for turn in range(6):
+                writers.wait_for_more()
+                relays[turn % 2].kill()
+                relays[turn % 2] = self.outbox.relay(url=url)
+            for _ in range(2):
+                writers.wait_for_more()
+                self.postgres.kill()
+                self.postgres.start()
+                writers.wait_for_more()
+                self.cluster.kill(wait_until("a node leads", self.cluster.leader))
+                writers.wait_for_more()
+                self.cluster.start_all()
+        writers.check(self)
+        self.assertEqual([relay.stop() for relay in relays], [0, 0])
+
+    def test_two_relays_survive_kills_of_relay_database_and_leader(self) -> None:
+        self.start(1, 2, 3)
+        self.survive_kills(self.postgres.url)
+
+    def test_they_do_so_through_pgbouncer(self) -> None:
+        self.start(1, 2, 3)
+        self.survive_kills(self.enterContext(self.postgres.pgbouncer()))
+
+    def catch_before_delete(self) -> tuple[Relay, Any]:
+        """Returns a relay that has added a task, and the transaction that keeps it from deleting the row."""
+        self.start(1)
+        self.cluster.fila("queue", "create", "q")
+        self.outbox.add("q", "once")
+        blocker = self.outbox.transaction()
+        blocker.execute("SELECT 1 FROM fila_outbox FOR UPDATE")
+        relay = self.outbox.relay()
+        wait_until("it waits", lambda: self.outbox.sql("SELECT 1 FROM pg_locks WHERE NOT granted"))
+        return relay, blocker
+
+    def test_a_relay_that_dies_before_its_delete_adds_no_second_task(self) -> None:
+        relay, blocker = self.catch_before_delete()
+        relay.kill()
+        self.outbox.sql("SELECT pg_terminate_backend(pid, 60000) FROM pg_locks WHERE NOT granted")
+        blocker.connection.rollback()
+        self.assertEqual((self.outbox.take("q", 1), self.outbox.waiting()), (["once"], 1))
+        self.outbox.relay()
+        self.outbox.drain()
+        self.assertEqual(self.outbox.added("q"), 1)
+
+    def finish_and_forget(self, count: int) -> None:
+        self.cluster.fila("queue", "update", "q", "--dedup-window", "1s")
+        last = self.cluster.json("work", "--queue", "q", "--count", str(count))[-1]["task_id"]
+        wait_until("the queue forgets it", lambda: self.cluster.run("task", "get", "--queue", "q", last).returncode == 3)
+
+    def test_a_database_outage_beyond_the_dedup_window_adds_no_second_task(self) -> None:
+        relay, _ = self.catch_before_delete()
+        self.postgres.kill()
+        self.finish_and_forget(1)
+        self.postgres.start()
+        self.outbox.drain()
+        relay.wait_for("the database works again")
+        self.assertEqual(self.outbox.added("q"), 1)
+        self.assertEqual(relay.log().count("Connection refused"), 1)
+
+    def test_a_relay_says_so_if_it_must_stop_before_its_delete(self) -> None:
+        relay, _ = self.catch_before_delete()
+        self.assertEqual(relay.stop(), 1)
+        self.assertIn("could not delete the rows of 1 added", relay.log())
+
+    def freeze_while_it_reads(self, payload: str) -> None:
+        """The first relay has the lock, and gets its rows only after a second one has sent them."""
+        self.start(1)
+        self.cluster.fila("queue", "create", "q")
+        self.outbox.sql("""
+            CREATE USER slow PASSWORD 'p'; GRANT ALL ON fila_outbox TO slow;
+            ALTER TABLE fila_outbox ENABLE ROW LEVEL SECURITY;
+            CREATE FUNCTION gate() RETURNS bool LANGUAGE plpgsql AS $$ BEGIN
+              IF starts_with(current_query(), '/* fila outbox */') THEN PERFORM pg_advisory_xact_lock_shared(1); END IF;
+              RETURN true; END $$;
+            CREATE POLICY gate ON fila_outbox USING (gate())""")
+        gate = self.outbox.transaction()
+        gate.execute("SELECT pg_advisory_xact_lock(1)")
+        self.outbox.fill(1, "'q'", payload)
+        self.outbox.fill(1, "'q'", "'last'")
+        url = self.outbox.url.replace("postgres@", "slow:p@")
+        frozen = self.outbox.relay(url=url)
+        wait_until("it reads", lambda: self.outbox.sql("SELECT 1 FROM pg_locks WHERE NOT granted"))
+        freeze(frozen.process.pid)
+        gate.connection.rollback()
+        other = self.outbox.relay(url=url)
+        self.outbox.drain()
+        added = self.outbox.added("q")
+        self.finish_and_forget(added)
+        other.stop()
+        frozen.process.send_signal(signal.SIGCONT)
+        self.outbox.add("q", "next")
+        self.outbox.drain()
+        self.assertEqual((self.outbox.take("q", 1), self.outbox.added("q")), (["next"], added + 1))
+
+    def test_a_frozen_relay_is_replaced_and_later_repeats_nothing(self) -> None:
+        self.freeze_while_it_reads("'small'")
+
+    def test_so_is_one_that_blocks_a_large_answer(self) -> None:
+        self.freeze_while_it_reads("repeat('x', 8 << 20)")
+
+    def test_a_relay_without_fila_holds_no_transaction_and_leaves_the_work_to_another(self) -> None:
+        self.start(1)
+        self.outbox.fill(5, "'q'")
+        lost = self.outbox.relay("--server", free_address(), "--timeout", "2s")
+        self.assertIn("nobody answers", wait_until("the status says why", lambda: self.outbox.waits_for("q")))
+        end = time.monotonic() + 6  # more than two of its attempts
+        while time.monotonic() < end:
+            self.assertEqual(self.outbox.sql("SELECT 1 FROM pg_locks WHERE locktype = 'advisory'"), [])
+        self.outbox.relay()
+        self.assertEqual(self.outbox.take("q", 5), numbers(5))
+        self.assertEqual((lost.stop(), lost.log().count("waiting for Fila")), (0, 1))
+
+
+if __name__ == "__main__":
+    main(jobs=4)
