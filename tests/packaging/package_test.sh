@@ -57,6 +57,9 @@ ItPostsTasks() {
   [[ $(fila work --queue posted) == posted* ]]
 }
 
+# Nothing listens on port 1, and only libpq can say so.
+ItBringsLibpq() { [[ $(fila outbox status --database postgres://127.0.0.1:1 2>&1) == *'connection to server'* ]]; }
+
 AnUpgradeKeepsSettingsAndTasks() {
   local before
   before=$(service MainPID)
@@ -122,8 +125,8 @@ CMD ["/lib/systemd/systemd"]
 DOCKERFILE
 docker run -d --name "$container" "${rights[@]}" -v "$packages:/packages:ro" "$image" >/dev/null || exit 1
 wait_until inside systemctl is-system-running 2>/dev/null
-for test in LintianFindsNoErrors ItServesOnceInstalled ItPostsTasks AnUpgradeKeepsSettingsAndTasks AKilledNodeComesBack \
-  WrongSettingsStopItForGood RemovingKeepsTheData PurgingLeavesNothing TheArchiveInstallsAsTheManualSays; do
+for test in LintianFindsNoErrors ItServesOnceInstalled ItPostsTasks ItBringsLibpq AnUpgradeKeepsSettingsAndTasks \
+  AKilledNodeComesBack WrongSettingsStopItForGood RemovingKeepsTheData PurgingLeavesNothing TheArchiveInstallsAsTheManualSays; do
   run "$test"
 done
 ((failures == 0))

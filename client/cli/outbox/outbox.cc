@@ -77,11 +77,9 @@ int RunOutboxStatus(const Common& common, const OutboxSettings& settings, Consol
       "SET LOCAL TimeZone = 'UTC'; SET LOCAL statement_timeout = ", absl::ToInt64Milliseconds(common.timeout), ";",
       absl::Substitute(kOutboxStatusSql, settings.limit == 0 ? "ALL" : absl::StrCat(settings.limit))));
   if (!answer.ok()) return FailOutbox(console, answer.status());
-  // A database without an encoding can have any bytes in a name.
-  const std::string text = answer->Text(0, 0);
-  const auto utf8 =
-      nlohmann::json::parse(nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
-  const auto status = nlohmann::ordered_json::parse(utf8.get<std::string>());
+  // Print replaces bytes that are not UTF-8, which a database without an encoding can have.
+  const auto status =
+      nlohmann::ordered_json::parse(nlohmann::json::parse(Print(answer->Text(0, 0))).get<std::string>());
   console.out << (common.format == Format::kJson ? Print(status) + "\n" : DescribeOutbox(status));
   return kExitDone;
 }

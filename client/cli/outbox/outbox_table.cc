@@ -44,8 +44,7 @@ WITH RECURSIVE found(name) AS (
   UNION ALL
   SELECT (SELECT queue FROM fila_outbox WHERE error IS NULL AND queue > name ORDER BY queue LIMIT 1)
   FROM found WHERE name IS NOT NULL)
-SELECT name, extract(epoch FROM clock_timestamp() - statement_timestamp()) FROM found LIMIT $1;
-COMMIT)";
+SELECT name, extract(epoch FROM clock_timestamp() - statement_timestamp()) FROM found LIMIT $1;)";
 
 // The first number spells "fila".
 constexpr char kLockSql[] = R"(
@@ -87,13 +86,15 @@ std::string OutboxTable::Begin() const {
 }
 
 absl::Status OutboxTable::Open(const std::vector<RowFate>& fates) {
+  locked_ = false;
   const auto begun = database_.Run(Begin() + "UPDATE fila_outbox SET error = NULL, waits_for = NULL WHERE false");
-  return begun.ok() ? Settle(fates) : begun.status();
+  return begun.ok() ? Settle(fates, Then::kRest) : begun.status();
 }
 
 absl::StatusOr<OutboxTable::Queues> OutboxTable::FindQueues(const std::optional<std::string>& after) {
   const std::string start = after.has_value() ? "AND queue > " + database_.Literal(*after) : "";
-  const auto found = database_.Run(Begin() + absl::Substitute(kFindQueuesSql, start, kRoundRowsMax));
+  const std::string search = absl::Substitute(kFindQueuesSql, start, kRoundRowsMax);
+  const auto found = database_.Run(locked_ ? search : Begin() + search + "COMMIT");
   if (!found.ok()) return found.status();
   const int last = found->size() - 1;
   Queues queues{.names = {}, .more = !found->IsNull(last, 0), .cost = absl::Seconds(found->Number(last, 1))};
@@ -102,13 +103,15 @@ absl::StatusOr<OutboxTable::Queues> OutboxTable::FindQueues(const std::optional<
 }
 
 absl::StatusOr<bool> OutboxTable::Lock() {
+  if (locked_) return true;
   lock_confirmed_ = SinceBoot();
   const auto answer = database_.Run(Begin() + kLockSql);
   if (!answer.ok()) return answer.status();
   const absl::Time answered = SinceBoot();
   clock_offset_ = TimeInCell(*answer, 0, 1) - answered;
   clock_lag_ = answered - lock_confirmed_;
-  if (answer->Text(0, 0) == "t") return true;
+  locked_ = answer->Text(0, 0) == "t";
+  if (locked_) return true;
   const auto ended = database_.Run(absl::Substitute(kEndFrozenReaderSql, absl::ToInt64Milliseconds(kSilentRelayMax)));
   if (!ended.ok()) return ended.status();
   return false;
@@ -148,7 +151,7 @@ absl::Status OutboxTable::KeepLock() {
   return absl::OkStatus();
 }
 
-absl::Status OutboxTable::Settle(const std::vector<RowFate>& fates) {
+absl::Status OutboxTable::Settle(const std::vector<RowFate>& fates, Then then) {
   std::string script;
   std::vector<std::string> ids, times;
   for (const RowFate& fate : fates) {
@@ -165,7 +168,17 @@ absl::Status OutboxTable::Settle(const std::vector<RowFate>& fates) {
   absl::SubstituteAndAppend(
       &script, "DELETE FROM fila_outbox WHERE id = ANY('{$0}') AND extract(epoch FROM created_at)::text = ANY('{$1}');",
       absl::StrJoin(ids, ","), absl::StrJoin(times, ","));
-  return database_.Run(script + "COMMIT").status();
+  locked_ = false;
+  if (then == Then::kRest) return database_.Run(script + "COMMIT").status();
+  lock_confirmed_ = SinceBoot();
+  const auto answer = database_.Run(absl::StrCat(script, "COMMIT;", Begin(), kLockSql));
+  if (!answer.ok()) return answer.status();
+  locked_ = true;
+  return answer->Text(0, 0) == "t" ? absl::OkStatus() : Unlock();
+}
+
+absl::Status OutboxTable::Unlock() {
+  return std::exchange(locked_, false) ? database_.Run("COMMIT").status() : absl::OkStatus();
 }
 
 }  // namespace fila::cli

@@ -65,6 +65,7 @@ class OutboxTable {
     std::vector<OutboxRow> rows;
     bool more = false;  // a limit of the round was reached
   };
+  enum class Then { kRest, kLock };
 
   explicit OutboxTable(Database& database) : database_(database) {}
 
@@ -78,10 +79,11 @@ class OutboxTable {
   absl::StatusOr<Rows> Read(const std::vector<Share>& shares);
   // Fails if the lock is lost, as after a long pause of this process. Another relay may then have sent the rows.
   absl::Status KeepLock();
-  // Writes the fates, and releases the lock.
-  absl::Status Settle(const std::vector<RowFate>& fates);
+  // Commits the fates, which releases the lock. kLock asks for it again in the same message.
+  absl::Status Settle(const std::vector<RowFate>& fates, Then then);
+  absl::Status Unlock();  // if it is locked
 
-  // The database's clock, as of the last Lock. It is behind by at most clock_lag().
+  // The database's clock, as read by Lock. It is behind by at most clock_lag().
   absl::Time Now() const { return SinceBoot() + clock_offset_; }
   absl::Duration clock_lag() const { return clock_lag_; }
 
@@ -89,6 +91,7 @@ class OutboxTable {
   std::string Begin() const;
 
   Database& database_;
+  bool locked_ = false;
   absl::Time lock_confirmed_;
   absl::Duration clock_offset_;
   absl::Duration clock_lag_;

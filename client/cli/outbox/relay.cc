@@ -139,13 +139,14 @@ class Relay {
   }
 
   // Every queue has had its turn.
-  absl::Duration EndTurns() {
+  absl::StatusOr<absl::Duration> EndTurns() {
     after_.reset();
     const absl::Time forgotten = SinceBoot() - kProblemForgottenAfter;
     std::erase_if(holds_, [forgotten](const auto& hold) { return hold.second.until < forgotten; });
     const absl::Duration cost = std::min(search_cost_, last_search_cost_);  // one slow search can be chance
     last_search_cost_ = std::exchange(search_cost_, absl::ZeroDuration());
     if (std::exchange(more_waits_, false)) return absl::ZeroDuration();
+    if (absl::Status unlocked = table_.Unlock(); !unlocked.ok()) return unlocked;
     return std::max(poll_interval_, std::min(kRestFactor * cost, kRestMax));
   }
 
@@ -160,7 +161,9 @@ class Relay {
       if (!task.ok()) Note(row, task.status());
     }
     absl::Status status = SendAll(outgoing);
-    if (status.ok()) status = table_.Settle(fates_);
+    // A backlog stays with one relay, because another would not know how late its delayed tasks are (DueOrder).
+    const auto then = more_waits_ && !fila_problems_.any() ? OutboxTable::Then::kLock : OutboxTable::Then::kRest;
+    if (status.ok()) status = table_.Settle(fates_, then);
     if (status.ok()) fates_.clear();
     return status;
   }
@@ -178,9 +181,11 @@ class Relay {
       size = std::min(size, outgoing.size());
       absl::StatusOr<std::vector<absl::Status>> results = Send(outgoing, size);
       const absl::Status whole = results.status();
-      if (!Reached(whole)) size = outgoing.size();
+      const bool reached = Reached(whole);
+      if (reached) fila_problems_.Recover("Fila answers again");
+      if (!reached) size = outgoing.size();
       const bool about_cluster =
-          IsClusterOutage(whole) || (absl::IsResourceExhausted(whole) && client::ReasonOf(whole) != "QUEUE_FULL");
+          !reached || (absl::IsResourceExhausted(whole) && client::ReasonOf(whole) != "QUEUE_FULL");
       if (!whole.ok() && !about_cluster && size > 1) {
         size /= 2;
         continue;
@@ -189,7 +194,8 @@ class Relay {
       probed_queue_ = outgoing[size - 1].row.queue;
       outgoing.erase(outgoing.begin(), outgoing.begin() + static_cast<ptrdiff_t>(size));
       while (!outgoing.empty() && outgoing.front().row.queue == just_held_) outgoing.pop_front();
-      size *= 2;
+      const bool was_bad = !fates_.empty() && fates_.back().kind == RowFate::Kind::kRefused;  // they often come in runs
+      if (size > 1 || !was_bad) size *= 2;
       if (outgoing.empty() || SinceBoot() < end) continue;
       YieldAfter(probed_queue_);
       break;
@@ -208,10 +214,10 @@ class Relay {
       task.set_queue(row.queue);
       const absl::Time created = std::min(row.created, now);
       const absl::Duration delay = FromProto(task.delay());
-      if (delay > absl::ZeroDuration() && delay < kScheduleMax - absl::Hours(1)) {
+      if (delay > absl::ZeroDuration() && delay <= kScheduleMax) {
         absl::Duration shift = due_order_.TimeFor(created + delay) - (created + delay);
         if (task.group().empty()) shift = std::min(shift, kUngroupedShiftMax);
-        *task.mutable_delay() = ToProto(delay + shift);
+        *task.mutable_delay() = ToProto(std::min(delay + shift, kScheduleMax));
         if (created + delay + shift > now) delayed.emplace_back(created + delay, created + delay + shift);
       }
       CountFromInsert(now - created, task);
@@ -224,10 +230,7 @@ class Relay {
   }
 
   bool Reached(const absl::Status& status) {
-    if (!IsClusterOutage(status)) {
-      fila_problems_.Recover("Fila answers again");
-      return true;
-    }
+    if (!IsClusterOutage(status)) return true;
     const char* const kind = absl::IsUnauthenticated(status) ? "unauthenticated" : "unavailable";
     fila_problems_.Report(kind, absl::StrCat("waiting for Fila: ", status.message()));
     return false;

@@ -222,7 +222,7 @@ class Holds(Case):
         self.assertEqual(self.outbox.take(self.queue, 1500), numbers(1500))
 
     def test_forbidden_queues_wait_without_a_flood_of_lines(self) -> None:
-        cluster = Cluster(ids=(1,)).guard("boss", caller("boss", "boss", admin=["*"]),
+        cluster = Cluster(ids=(1,)).guard("boss", caller("boss", "boss", admin=["*"], enqueue=["*"]),
                                           caller("relay", "relay", enqueue=["open"]))
         outbox = self.enterContext(Outbox(POSTGRES, self.enterContext(cluster)))
         (cluster.folder / "relay").write_text("relay")
@@ -268,7 +268,9 @@ class Sizes(Case):
             self.assertEqual(self.outbox.take(f"{self.queue}-{number}", 3), numbers(3))
 
     def test_rows_with_the_same_delay_keep_their_order(self) -> None:
-        self.outbox.relay().wait_for("relaying")
+        NODE.fila("queue", "create", self.queue)
+        for _ in range(2):
+            self.outbox.relay().wait_for("relaying")
         self.outbox.fill(10_000, f"'{self.queue}'", "i", """'{"delay": "3s", "group": "g"}'""")
         self.assertEqual(self.outbox.take(self.queue, 10_000), numbers(10_000))
 

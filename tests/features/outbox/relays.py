@@ -1,6 +1,8 @@
 """An outbox for a test: a database of its own in a shared PostgreSQL, and the relays that work on it."""
 
+import base64
 import contextlib
+import functools
 import itertools
 import json
 import pathlib
@@ -98,7 +100,18 @@ class Outbox(contextlib.ExitStack):
 
     def take(self, queue: str, count: int) -> list[str]:
         """The payloads of the queue's next tasks, in the order of their delivery."""
-        return [task["payload"] for task in self.cluster.json("work", "--queue", queue, "--count", str(count))]
+        taken: list[str] = []
+        while len(taken) < count:
+            request = {"max_tasks": min(count - len(taken), 1000), "wait": "1s"}
+            tasks = wait_until(f"{queue} delivers more than {len(taken)} tasks",
+                               functools.partial(self._dequeue, queue, request))
+            self.cluster.call(f"queues/{queue}/tasks:ack",
+                              {"leases": [{name: task[name] for name in ("task_id", "lease_token")} for task in tasks]})
+            taken += [base64.b64decode(task["payload"]).decode() for task in tasks]
+        return taken
+
+    def _dequeue(self, queue: str, request: object) -> Any:
+        return self.cluster.call(f"queues/{queue}/tasks:dequeue", request)["tasks"]
 
     def added(self, queue: str) -> int:
         return int(self.cluster.call(f"queues/{queue}")["added"])
