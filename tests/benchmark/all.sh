@@ -31,6 +31,7 @@ measure $here/service.py --chart docs/pictures/service.svg
 measure $here/history.py
 measure on_cluster $here/group_rate.py --concurrency 1 --beside nothing ungrouped --handler-ms 0 10 --prefetch default
 measure $here/applications/run.py
+measure $here/outbox.py
 measure $here/typescript.py
 measure $here/post_compare.py
 measure $here/memory.py

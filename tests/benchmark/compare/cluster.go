@@ -30,9 +30,10 @@ type cluster struct {
 	programs  string // the folder with filad and fila
 	directory string
 	processes []*os.Process
+	signals   []syscall.Signal // that stop them
 	running   sync.WaitGroup
 
-	user       *syscall.Credential // of the processes; nil: ours
+	user       *syscall.Credential // of the next processes; nil: ours
 	stopSignal syscall.Signal
 	entries    func() (uint64, error) // only for Fila: the length of its log
 }
@@ -62,7 +63,7 @@ func (c *cluster) run(name string, environment []string, program string, argumen
 	if err := command.Start(); err != nil {
 		return err
 	}
-	c.processes = append(c.processes, command.Process)
+	c.processes, c.signals = append(c.processes, command.Process), append(c.signals, c.stopSignal)
 	c.running.Go(func() {
 		err := command.Wait()
 		said, _ := os.ReadFile(path)
@@ -76,8 +77,8 @@ func (c *cluster) inTree(path string) string { return filepath.Join(c.tree, path
 
 // remove kills the processes and deletes their data.
 func (c *cluster) remove() {
-	for _, process := range c.processes {
-		syscall.Kill(-process.Pid, c.stopSignal)
+	for i, process := range c.processes {
+		syscall.Kill(-process.Pid, c.signals[i])
 	}
 	c.running.Wait()
 	if err := os.RemoveAll(c.directory); err != nil {

@@ -18,10 +18,14 @@ const (
 	handlerLength  = 10 * time.Millisecond
 )
 
+const slotsForBacklog = 1000
+
 // client is what one process of an application has. It shares no connection with other clients.
 type client struct {
 	// enqueue returns once the system has confirmed the task.
 	enqueue func(ctx context.Context, payload []byte) error
+	// fill commits many tasks at once. Only the systems that take a backlog have it.
+	fill func(ctx context.Context, payload []byte, count int) error
 	// serve runs handle for each task, and then acknowledges it, until ctx ends.
 	serve func(ctx context.Context, handle func(payload []byte)) error
 	close func()
@@ -32,6 +36,8 @@ func driveClients(ctx context.Context, c *cluster, l load, connect func() (clien
 	count, measure := l.tasks, driveConnections
 	if l.kind == light {
 		count, measure = lightProducers+lightWorkers, driveLight
+	} else if l.kind == backlog {
+		count, measure = 1, driveBacklog
 	}
 	var clients []client
 	for range count {
@@ -100,6 +106,30 @@ func driveLight(ctx context.Context, c *cluster, l load, clients []client) (figu
 		calling.Wait()
 		return latencies, context.Cause(ctx)
 	})
+}
+
+// driveBacklog times tasks from their commit to the start of an empty handler.
+func driveBacklog(ctx context.Context, _ *cluster, l load, clients []client) (figures, error) {
+	var working sync.WaitGroup
+	defer working.Wait()
+	ctx, fail := context.WithTimeout(ctx, 10*time.Minute)
+	defer fail()
+	latencies := make([]time.Duration, 1000*l.tasks)
+	started, ended := make(chan time.Time, len(latencies)), make(chan error, 1)
+	working.Go(func() { ended <- clients[0].serve(ctx, func([]byte) { started <- time.Now() }) })
+	if err := clients[0].fill(ctx, randomBytes(l.payloadBytes), len(latencies)); err != nil {
+		return figures{}, err
+	}
+	committed := time.Now()
+	for i := range latencies {
+		select {
+		case at := <-started:
+			latencies[i] = at.Sub(committed)
+		case err := <-ended:
+			return figures{}, fmt.Errorf("the worker ended: %w", err)
+		}
+	}
+	return summarize(latencies, time.Since(committed))
 }
 
 func pause(ctx context.Context, length time.Duration) {

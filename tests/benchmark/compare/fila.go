@@ -257,11 +257,12 @@ func (q *filaQueue) close() {
 func startFilaGo(ctx context.Context, c *cluster) (target, error) {
 	servers, _, version, err := startFilaNodes(ctx, c)
 	return target{version, func(ctx context.Context, l load) (figures, error) {
-		return driveClients(ctx, c, l, func() (client, error) { return connectFilaGo(servers, l.queueName()) })
+		return driveClients(ctx, c, l, func() (client, error) { return connectFilaGo(servers, l) })
 	}}, err
 }
 
-func connectFilaGo(servers []string, name string) (client, error) {
+func connectFilaGo(servers []string, l load) (client, error) {
+	name := l.queueName()
 	own, err := library.Dial(library.Config{Servers: servers})
 	return client{
 		enqueue: func(ctx context.Context, payload []byte) error {
@@ -270,7 +271,7 @@ func connectFilaGo(servers []string, name string) (client, error) {
 		},
 		serve: func(ctx context.Context, handle func([]byte)) error {
 			// Without a Grace, it would try for a minute to acknowledge tasks at nodes that have failed.
-			worker := library.Worker{Client: own, Queue: name, Concurrency: slotsOfWorker, Grace: time.Second}
+			worker := library.Worker{Client: own, Queue: name, Concurrency: l.slots(), Grace: time.Second}
 			worker.Handler = func(_ context.Context, task *library.Delivery) ([]byte, error) {
 				handle(task.Payload)
 				return nil, nil

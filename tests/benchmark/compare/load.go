@@ -15,12 +15,13 @@ const (
 	cycles      kind = "cycle"       // the same, and each task is also delivered and acknowledged
 	connections kind = "connections" // so many connections have one enqueue in progress each
 	light       kind = "light"       // so many tasks a second arrive at random times, and workers wait for them
+	backlog     kind = "backlog"     // so many thousand tasks are committed at once, and workers drain them
 )
 
 // Each of these series gets new servers. Light load goes first, so that it does not pay for the backlog of another load.
 var (
 	peak     = []kind{enqueues, cycles}
-	everyday = []kind{light, connections}
+	everyday = []kind{light, connections, backlog}
 )
 
 func (k kind) isEveryday() bool { return slices.Contains(everyday, k) }
@@ -41,7 +42,7 @@ func parseLoad(word string, payloadBytes int) load {
 		name, digits = string(enqueues), word
 	}
 	tasks, _ := strconv.Atoi(digits)
-	if kind(name).isEveryday() {
+	if kind(name).isEveryday() && kind(name) != backlog {
 		return load{kind(name), tasks, cmp.Or(payloadBytes, 4096)}
 	}
 	return load{kind(name), tasks, cmp.Or(payloadBytes, 256)}
@@ -60,11 +61,16 @@ func loadsOf(kinds ...kind) []load {
 	return found
 }
 
+// slots returns how many handlers a worker runs at once.
+func (l load) slots() int {
+	return map[kind]int{light: slotsOfWorker, backlog: slotsForBacklog}[l.kind]
+}
+
 func (l load) queueName() string { return fmt.Sprintf("%s-%d", l.kind, l.tasks) }
 
 func (l load) String() string {
 	return fmt.Sprintf(map[kind]string{
 		enqueues: "enqueue, %d in progress", cycles: "full cycle, %d in progress",
-		connections: "enqueue, %d connections", light: "light load, %d a second",
+		connections: "enqueue, %d connections", light: "light load, %d a second", backlog: "backlog of %d,000",
 	}[l.kind], l.tasks)
 }

@@ -64,7 +64,8 @@ var contenders = []contender{
 	{"nats-syncs", "NATS %s JetStream, sync_interval: always", synced + unconfirmed, startNatsAlways, allKinds},
 	{"nats-defaults", "NATS %s JetStream, default settings",
 		"in memory on a majority; synced every 2 minutes" + unconfirmed, startNatsDefault, allKinds},
-	{"river", "River on one PostgreSQL %s", "synced to one disk", startRiver, []kind{light}},
+	{"outbox", "Fila %s behind an outbox", "synced to one disk", startOutbox, []kind{light, backlog}},
+	{"river", "River on one PostgreSQL %s", "synced to one disk", startRiver, []kind{light, backlog}},
 }
 
 func (c contender) lacks(k kind) bool { return !slices.Contains(c.kinds, k) }
@@ -134,7 +135,7 @@ func choose(systems, builds []string) []*result {
 		if !slices.Contains(systems, one.system) && !slices.Contains(systems, one.family()) {
 			continue
 		}
-		if one.family() != "fila" {
+		if one.family() != "fila" && one.system != "outbox" {
 			results = append(results, &result{one, "", map[load][]figures{}})
 			continue
 		}

@@ -147,7 +147,7 @@ func (q *natsQueue) work(ctx context.Context, done func([]byte)) error {
 
 func (q *natsQueue) newClient() (client, error) {
 	own := &natsQueue{name: q.name}
-	return client{own.enqueue, own.serve, own.close}, own.connect(q.connection.ConnectedUrl())
+	return client{enqueue: own.enqueue, serve: own.serve, close: own.close}, own.connect(q.connection.ConnectedUrl())
 }
 
 // serve shares one consumer with the other workers, and prefetches as the library does by default.

@@ -195,7 +195,7 @@ func connectRabbitmq(url, name string) (client, error) {
 		err = errors.Join(channel.Confirm(false), channel.Qos(slotsOfWorker, 0, false))
 	}
 	q := &rabbitmqQueue{name: name, producer: channel, worker: channel}
-	return client{q.enqueue, q.serve, func() { connection.Close() }}, err
+	return client{enqueue: q.enqueue, serve: q.serve, close: func() { connection.Close() }}, err
 }
 
 // serve starts a handler for each delivery. The channel's prefetch limits their number.

@@ -25,7 +25,7 @@ func drawTables(results []*result) string {
 }
 
 func everydayRows(results []*result, l load) [][]string {
-	until := map[kind]string{light: "handler", connections: "confirmation"}[l.kind]
+	until := map[kind]string{light: "handler", backlog: "handler", connections: "confirmation"}[l.kind]
 	columns := []struct {
 		title string
 		value func(figures) float64
