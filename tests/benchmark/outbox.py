@@ -20,7 +20,8 @@ from workloads.nodes import DefaultCluster
 # The SQL for a row's queue and options.
 BACKLOGS = {
     "one queue": ("'q'", "NULL"),
-    "with a priority and a header": ("'q'", "jsonb_build_object('priority', 3, 'headers', jsonb_build_object('n', i::text))"),
+    "with a priority and a header": (
+        "'q'", "jsonb_build_object('priority', 3, 'headers', jsonb_build_object('n', i::text))"),
     "10,000 queues": ("'q' || i % 10000", "NULL"),
 }
 

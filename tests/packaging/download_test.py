@@ -325,7 +325,7 @@ class BareSystem:
                   f"--volume={PKI}/ca.pem:/etc/pki/tls/certs/ca-bundle.crt:ro")
 
     def test_calls_a_database_with_its_own_libpq(self):
-        printed = self.shell("LD_DEBUG=libs bin/fila outbox status --database postgres://127.0.0.1:1 2>&1 || true")
+        printed = self.shell("LD_DEBUG=libs bin/fila outbox status postgres://shop@127.0.0.1:1 2>&1 || true")
         self.assertRegex(printed, r"(?s)calling init: /read only/\S*lib/libpq.so.5.*connection to server")
 
     def test_needs_libcurl_only_to_post(self):

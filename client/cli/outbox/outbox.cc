@@ -29,7 +29,8 @@ WITH queues AS (
          min(created_at) FILTER (WHERE error IS NULL AND isfinite(created_at)) AS waiting_since,
          max(waits_for) FILTER (WHERE error IS NULL) AS waits_for
   FROM fila_outbox GROUP BY 1),
-aged AS (SELECT *, round(extract(epoch FROM clock_timestamp() - waiting_since)::numeric, 3) AS oldest_seconds FROM queues),
+aged AS (
+  SELECT *, round(extract(epoch FROM clock_timestamp() - waiting_since)::numeric, 3) AS oldest_seconds FROM queues),
 listed AS (
   SELECT id, left(queue, 100) AS queue, created_at, error,
          left(coalesce(nullif(options->>'task_id', ''), task_id), 200) AS task_id

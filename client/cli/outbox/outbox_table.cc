@@ -48,7 +48,8 @@ SELECT name, extract(epoch FROM clock_timestamp() - statement_timestamp()) FROM 
 
 // The first number spells "fila".
 constexpr char kLockSql[] = R"(
-SELECT pg_try_advisory_xact_lock(1718185057, 'fila_outbox'::regclass::oid::int), extract(epoch FROM clock_timestamp()))";
+SELECT pg_try_advisory_xact_lock(1718185057, 'fila_outbox'::regclass::oid::int),
+       extract(epoch FROM clock_timestamp()))";
 
 // No timeout of the server ends a session whose client has frozen in the middle of a large answer.
 constexpr char kEndFrozenReaderSql[] = R"(

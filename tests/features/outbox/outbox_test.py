@@ -29,6 +29,8 @@ TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 def setUpModule() -> None:
     unittest.enterModuleContext(POSTGRES)
     unittest.enterModuleContext(NODE)
+    # Even a command that misreads its --database must not reach the system's cluster.
+    NODE.environment = without_libpq_settings(NODE.environment) | {"PGHOST": "127.0.0.1", "PGPORT": str(POSTGRES.port)}
 
 
 def numbers(count: int) -> list[str]:
@@ -52,8 +54,7 @@ class Case(unittest.TestCase):
 class Guide(Case):
     def test_prints_what_it_shows(self) -> None:
         self.outbox.sql("DROP TABLE fila_outbox")
-        environment = without_libpq_settings(NODE.environment) | {
-            "DATABASE_URL": self.outbox.url, "PATH": f"{PROGRAMS}:{os.environ['PATH']}"}
+        environment = NODE.environment | {"DATABASE_URL": self.outbox.url, "PATH": f"{PROGRAMS}:{os.environ['PATH']}"}
         shown = steps((TOP / "docs/guide/outbox.md").read_text())
         self.assertGreater(len(shown), 8)
         self.assertIsNone(play(shown, NODE.port(1), NODE.folder, environment))
@@ -65,7 +66,8 @@ class Rows(Case):
         for text in [*texts, None]:
             self.outbox.add(self.queue, text)
         binary = bytes(range(256)) * 9
-        self.outbox.sql("INSERT INTO fila_outbox (queue, task_id, payload_bytes) VALUES (%s, 'b', %s)", self.queue, binary)
+        self.outbox.sql("INSERT INTO fila_outbox (queue, task_id, payload_bytes) VALUES (%s, 'b', %s)",
+                        self.queue, binary)
         relay = self.outbox.relay()
         self.assertEqual(self.outbox.take(self.queue, 5), [*texts, ""])
         self.assertEqual(base64.b64decode(self.task("b")["payload"]), binary)
@@ -113,7 +115,7 @@ class Rows(Case):
 
     def test_bad_rows_stay_and_hold_up_nothing(self) -> None:
         bad: list[tuple[str, str, object, str]] = [
-            ("No Queue'\\", "", None, "queue must be"), ("", "", None, "queue must be"), ("-", "", None, "queue must be"),
+            *((queue, "", None, "queue must be") for queue in ("No Queue'\\", "", "-")),
             *((self.queue, payload, options, error) for payload, options, error in [
                 ("x" * 1_100_000, None, "^payload: must have at most .*PAYLOAD_TOO_LARGE"),
                 ("", {"prio": 1}, '"prio" is no field'), ("", {"priority": 10}, "^priority: must be 0-9"),
@@ -276,12 +278,13 @@ class Sizes(Case):
 
     def test_an_idle_relay_reads_neither_refused_rows_nor_the_backlog_of_a_full_queue(self) -> None:
         def counts() -> tuple[Any, ...]:
-            return self.outbox.sql("SELECT idx_scan, seq_tup_read + (SELECT sum(idx_tup_read) FROM pg_stat_user_indexes) "
-                                   "FROM pg_stat_user_tables")[0]
+            return self.outbox.sql("SELECT idx_scan, seq_tup_read + (SELECT sum(idx_tup_read) "
+                                   "FROM pg_stat_user_indexes) FROM pg_stat_user_tables")[0]
 
         NODE.fila("queue", "create", self.queue, "--max-tasks", "1")
         self.outbox.fill(30_000, f"'{self.queue}'")
-        self.outbox.sql("ANALYZE; INSERT INTO fila_outbox (queue, error) SELECT 'bad', 'x' FROM generate_series(1, 30000)")
+        self.outbox.sql("ANALYZE")
+        self.outbox.sql("INSERT INTO fila_outbox (queue, error) SELECT 'bad', 'x' FROM generate_series(1, 30000)")
         self.outbox.relay()
         self.outbox.add(f"z-{self.queue}", "passes")
         self.assertEqual(self.outbox.take(f"z-{self.queue}", 1), ["passes"])
@@ -301,7 +304,8 @@ class Writers(contextlib.AbstractContextManager["Writers"]):
 
     def write(self, writer: int) -> None:
         while not self.over.wait(0.05):
-            with contextlib.suppress(psycopg2.Error), contextlib.closing(psycopg2.connect(self.outbox.url)) as connection:
+            with contextlib.suppress(psycopg2.Error), \
+                    contextlib.closing(psycopg2.connect(self.outbox.url)) as connection:
                 for turn in itertools.takewhile(lambda _: not self.over.is_set(), itertools.count()):
                     connection.cursor().execute(f"""
                         WITH counter AS (UPDATE counters SET rows = rows + 5 WHERE writer = {writer} RETURNING rows)
@@ -313,7 +317,8 @@ class Writers(contextlib.AbstractContextManager["Writers"]):
     def wait_for_more(self) -> None:
         """Until a task arrives whose row was committed after this call."""
         wanted = self.outbox.sql("SELECT sum(rows) FROM counters")[0][0] + 50
-        wait_until("more tasks arrive", lambda: self.outbox.cluster.json("queue", "list") and self.outbox.added("q") > wanted)
+        wait_until("more tasks arrive",
+                   lambda: self.outbox.cluster.json("queue", "list") and self.outbox.added("q") > wanted)
 
     def __exit__(self, *_: object) -> None:
         self.over.set()
@@ -384,7 +389,8 @@ class Faults(unittest.TestCase):
     def finish_and_forget(self, count: int) -> None:
         self.cluster.fila("queue", "update", "q", "--dedup-window", "1s")
         last = self.cluster.json("work", "--queue", "q", "--count", str(count))[-1]["task_id"]
-        wait_until("the queue forgets it", lambda: self.cluster.run("task", "get", "--queue", "q", last).returncode == 3)
+        wait_until("the queue forgets it",
+                   lambda: self.cluster.run("task", "get", "--queue", "q", last).returncode == 3)
 
     def test_a_database_outage_beyond_the_dedup_window_adds_no_second_task(self) -> None:
         relay, _ = self.catch_before_delete()
