@@ -68,6 +68,22 @@ TEST_F(TaskRoomTest, NextTasksForALongQueueMustFitIntoWhatTheirTaskFrees) {
   EXPECT_EQ(Complete(task, 2 * kLarge).status(), storage::v1::LEASE_STATUS_ALREADY_DONE);
 }
 
+// Checking the next tasks reads other tasks' rows.
+TEST_F(TaskRoomTest, ARefusedCompletionLeavesItsLeaseWhole) {
+  level_ = storage::v1::DISK_LEVEL_CRITICAL;
+  Add(1, 1);
+  const LeasedTaskOutcome task = Take(1, "request", "worker").tasks(0);
+  Run({Enqueue({"known"}, "next"), LeaseUpTo(1, "", "other", kWindowUs, "next")});
+  Command complete;
+  *complete.mutable_complete()->mutable_ack() = Ack(task.task_id(), task.token()).ack();
+  for (const auto& next : {Task("new", std::string(kLarge, 'x')), Task("known")}) {
+    *complete.mutable_complete()->add_follow_ups() = EnqueueTasks({next}, "next").enqueue();
+  }
+  EXPECT_TRUE(OnDisk(complete).complete().disk_low());
+  ASSERT_EQ(ReadTask(table_, "q", task.task_id())->tasks(0).worker_id(), "worker");
+  EXPECT_EQ(Status(Ack(task.task_id(), task.token())), storage::v1::LEASE_STATUS_OK);
+}
+
 TEST_F(TaskRoomTest, AQueueWithoutWorkersTakesLittle) {
   Add(2, 1);
   EXPECT_FALSE(Complete(TakeOne(), kLarge, 16).disk_low());

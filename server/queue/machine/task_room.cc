@@ -2,7 +2,6 @@
 // costs no attempt, and their work is kept where possible.
 #include <algorithm>
 #include <cstdint>
-#include <utility>
 
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rules/disk_limit.h"
@@ -61,7 +60,9 @@ bool TaskMachine::AdmitCompletion(CachedQueue* queue, const storage::v1::Complet
     if (row->lacked_room) queue->row.growth -= std::min(queue->row.growth, weight);
     return true;
   }
-  if (std::exchange(row->lacked_room, true)) return false;
+  if (row->lacked_room) return false;
+  states_.Find(*queue, lease.task_id(), row);  // checking the next tasks has ended the row's views
+  row->lacked_room = true;
   queue->row.growth += weight;
   states_.Put(*queue, lease.task_id(), *row);
   return false;
