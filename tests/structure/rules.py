@@ -62,7 +62,7 @@ INTERFACES = {
     # `fila apply` checks a file by the nodes' own rules.
     "client/cli/settings": {"server/requests/queue_changes.h", "server/requests/schedule_plan.h"},
     # A row's options are spelled as in the HTTP API. Delayed rows keep their order as imported tasks do.
-    "client/cli/outbox": {"server/rest/json_fields.h", "client/cli/queues/due_order.h"},
+    "client/cli/outbox": {"server/requests/enqueue_plan.h", "server/rest/json_fields.h", "client/cli/queues/due_order.h"},
     # `fila inspect` and `fila cluster snapshot --data-dir` read a stopped node's disk.
     "client/cli/cluster": {
         "server/journal/data_directory.h", "server/journal/journal.h", "server/store/live_store.h",

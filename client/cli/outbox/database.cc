@@ -42,7 +42,7 @@ std::string WhyFailed(const PGresult* result) {
   if (state == nullptr) return FILA_PQ(PQresultErrorMessage)(result);
   const bool no_table = std::string_view(state) == "42P01";
   return absl::StrCat(FILA_PQ(PQresultErrorField)(result, PG_DIAG_MESSAGE_PRIMARY),
-                      no_table ? "; fila outbox schema prints the SQL that creates it" : "");
+                      no_table ? " in the search_path; fila outbox schema prints the SQL that creates it" : "");
 }
 
 }  // namespace

@@ -74,9 +74,10 @@ int RunOutboxStatus(const Common& common, const OutboxSettings& settings, Consol
   absl::Status ready = database.Check();
   if (ready.ok()) ready = database.Connect();
   if (!ready.ok()) return FailOutbox(console, ready);
-  const auto answer = database.Run(absl::StrCat(
-      "SET LOCAL TimeZone = 'UTC'; SET LOCAL statement_timeout = ", absl::ToInt64Milliseconds(common.timeout), ";",
-      absl::Substitute(kOutboxStatusSql, settings.limit == 0 ? "ALL" : absl::StrCat(settings.limit))));
+  const auto answer = database.Run(
+      absl::StrCat("SET LOCAL row_security = off; SET LOCAL TimeZone = 'UTC'; SET LOCAL statement_timeout = ",
+                   absl::ToInt64Milliseconds(common.timeout), ";",
+                   absl::Substitute(kOutboxStatusSql, settings.limit == 0 ? "ALL" : absl::StrCat(settings.limit))));
   if (!answer.ok()) return FailOutbox(console, answer.status());
   // Print replaces bytes that are not UTF-8, which a database without an encoding can have.
   const auto status =

@@ -31,11 +31,12 @@ constexpr absl::Duration kLockTrustedFor = absl::Seconds(2);
 constexpr absl::Duration kSilentRelayMax = absl::Seconds(10);  // more than kLockTrustedFor + kLockedCallMax
 
 // The table grows and shrinks faster than its statistics, so the planner must be kept on the index. It does that by
-// raising the costs of other plans, which would switch on the compiler.
+// raising the costs of other plans, which would switch on the compiler. Row-level security becomes an error,
+// because it would silently hide rows, or keep them from being deleted.
 constexpr char kBeginSql[] = R"(BEGIN ISOLATION LEVEL READ COMMITTED;
 SELECT set_config('statement_timeout', '$0', true), set_config('idle_in_transaction_session_timeout', '$1', true),
        set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
-       set_config('enable_sort', 'off', true), set_config('jit', 'off', true);)";
+       set_config('enable_sort', 'off', true), set_config('jit', 'off', true), set_config('row_security', 'off', true);)";
 
 // Jumps from queue to queue in the index, so a backlog costs nothing. After the last queue comes NULL.
 constexpr char kFindQueuesSql[] = R"(
@@ -62,7 +63,8 @@ COMMIT)";
 // of large values are known without reading them.
 constexpr char kReadSql[] = R"(/* fila outbox */
 SELECT id, extract(epoch FROM created_at), queue, left(task_id, 129), bytes, CASE WHEN bytes <= $2 THEN payload END,
-       CASE WHEN bytes <= $2 THEN encode(payload_bytes, 'base64') END, json, waits_for
+       CASE WHEN bytes <= $2 THEN encode(payload_bytes, 'base64') END, json, waits_for,
+       (SELECT true FROM fila_outbox AS own WHERE own.id = summed.id FOR UPDATE SKIP LOCKED)
 FROM (
   SELECT *, sum(CASE WHEN bytes <= $2 THEN bytes ELSE 0 END + octet_length(json))
             OVER (ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS bytes_before
@@ -135,7 +137,8 @@ absl::StatusOr<OutboxTable::Rows> OutboxTable::Read(const std::vector<Share>& sh
                                                       .payload_bytes = static_cast<size_t>(found->Number(i, 4)),
                                                       .payload = found->Text(i, 5),
                                                       .options = found->Text(i, 7),
-                                                      .waits_for = found->Text(i, 8)});
+                                                      .waits_for = found->Text(i, 8),
+                                                      .is_locked = found->IsNull(i, 9)});
     if (!found->IsNull(i, 6)) absl::Base64Unescape(found->Text(i, 6), &row.payload);
     bytes += row.payload.size() + row.options.size();
   }

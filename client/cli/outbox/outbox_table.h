@@ -40,6 +40,7 @@ struct OutboxRow {
   std::string payload;  // empty if it is too large
   std::string options;  // JSON; empty if they are too large
   std::string waits_for;
+  bool is_locked = false;  // by another transaction, which may change or delete it
 };
 
 // What a relay has yet to write down about a row.
@@ -75,7 +76,8 @@ class OutboxTable {
   absl::StatusOr<Queues> FindQueues(const std::optional<std::string>& after);
   // False if another relay has the lock.
   absl::StatusOr<bool> Lock();
-  // The first rows of one queue after the other, up to a round's limits on rows and bytes.
+  // The first rows of one queue after the other, up to a round's limits on rows and bytes. It locks those that it
+  // can, so that Settle waits for nobody.
   absl::StatusOr<Rows> Read(const std::vector<Share>& shares);
   // Fails if the lock is lost, as after a long pause of this process. Another relay may then have sent the rows.
   absl::Status KeepLock();

@@ -22,8 +22,8 @@ namespace {
 constexpr absl::Duration kOutagePause = absl::Milliseconds(500);
 constexpr absl::Duration kHoldPauseMin = absl::Milliseconds(20);
 constexpr absl::Duration kHoldPauseMax = absl::Seconds(1);
-// Finding bad rows takes many calls. After this time, it is the next queue's turn.
-constexpr absl::Duration kRoundSendTime = absl::Milliseconds(50);
+// Finding the rows that a node refuses takes many calls. After this many, it is the next queue's turn.
+constexpr int kRoundCallsMax = 32;
 // Deleted rows slow the search for waiting ones until a vacuum removes them. The relay then rests this many times as
 // long as the search took, so that it stays a small load.
 constexpr int kRestFactor = 20;
@@ -57,9 +57,14 @@ class ProblemLog {
 // For the table. A node's message names the task's place in a batch, which means nothing there.
 std::string WhyNotRelayed(const absl::Status& status) {
   std::string text(status.message());
-  if (text.starts_with("tasks[") && text.find("].") != std::string::npos) text.erase(0, text.find("].") + 2);
+  if (text.starts_with("tasks[") || text.starts_with("task.")) text.erase(0, text.find('.') + 1);
   const std::string reason = client::OutcomeUnknown(status) ? "" : client::ReasonOf(status);
   return Escape(reason.empty() ? text : absl::StrCat(text, " (", reason, ")"));
+}
+
+bool IsForGood(const absl::Status& refusal) {
+  return !IsClusterOutage(refusal) &&
+         (absl::IsInvalidArgument(refusal) || absl::IsAlreadyExists(refusal) || client::IsSetNotOpen(refusal));
 }
 
 client::Options OptionsOfRelay(Common common) {
@@ -154,13 +159,22 @@ class Relay {
     absl::StatusOr<OutboxTable::Rows> read = table_.Read(shares);
     if (!read.ok()) return read.status();
     if (read->more) YieldAfter(read->rows.back().queue);
-    std::deque<Outgoing> outgoing;
+    std::deque<Outgoing> outgoing, doubtful;  // a queue that may refuse again must not spoil the others' batch
     for (OutboxRow& row : read->rows) {
-      absl::StatusOr<v1::NewTask> task = TaskOfRow(row);
-      if (task.ok()) outgoing.push_back({std::move(row), *std::move(task)});
-      if (!task.ok()) Note(row, task.status());
+      if (row.is_locked) HoldQueue(row, absl::FailedPreconditionError("another transaction has locked one of them"));
+      if (row.queue == just_held_) continue;
+      if (absl::StatusOr<v1::NewTask> task = TaskOfRow(row); !task.ok()) {
+        Note(row, task.status());
+      } else {
+        outgoing.push_back({std::move(row), *std::move(task)});
+      }
     }
+    const auto held = std::ranges::stable_partition(
+        outgoing, [this](const Outgoing& one) { return !holds_.contains(one.row.queue); });
+    doubtful.assign(std::make_move_iterator(held.begin()), std::make_move_iterator(held.end()));
+    outgoing.erase(held.begin(), held.end());
     absl::Status status = SendAll(outgoing);
+    if (status.ok()) status = SendAll(doubtful);
     // A backlog stays with one relay, because another would not know how late its delayed tasks are (DueOrder).
     const auto then = more_waits_ && !fila_problems_.any() ? OutboxTable::Then::kLock : OutboxTable::Then::kRest;
     if (status.ok()) status = table_.Settle(fates_, then);
@@ -173,21 +187,24 @@ class Relay {
     more_waits_ = true;
   }
 
-  // A batch that fails as a whole is halved until the task that causes it is alone.
+  // A batch that fails as a whole is halved until it has one queue, and for a bad task until that is alone.
   absl::Status SendAll(std::deque<Outgoing>& outgoing) {
-    const absl::Time end = SinceBoot() + kRoundSendTime;
+    just_held_.reset();
+    int calls = 0;
     for (size_t size = kRoundRowsMax; !outgoing.empty() && !stop_.HasBeenNotified();) {
       if (absl::Status locked = table_.KeepLock(); !locked.ok()) return locked;
       size = std::min(size, outgoing.size());
       absl::StatusOr<std::vector<absl::Status>> results = Send(outgoing, size);
+      ++calls;
       const absl::Status whole = results.status();
       const bool reached = Reached(whole);
       if (reached) fila_problems_.Recover("Fila answers again");
       if (!reached) size = outgoing.size();
       const bool about_cluster =
           !reached || (absl::IsResourceExhausted(whole) && client::ReasonOf(whole) != "QUEUE_FULL");
-      if (!whole.ok() && !about_cluster && size > 1) {
-        size /= 2;
+      const bool one_queue = outgoing[0].row.queue == outgoing[size - 1].row.queue;
+      if (!whole.ok() && !about_cluster && size > 1 && (!one_queue || IsForGood(whole))) {
+        size = one_queue ? size / 2 : FirstQueues(outgoing, size);
         continue;
       }
       for (size_t i = 0; i < size; ++i) Note(outgoing[i].row, whole.ok() ? (*results)[i] : whole);
@@ -196,12 +213,21 @@ class Relay {
       while (!outgoing.empty() && outgoing.front().row.queue == just_held_) outgoing.pop_front();
       const bool was_bad = !fates_.empty() && fates_.back().kind == RowFate::Kind::kRefused;  // they often come in runs
       if (size > 1 || !was_bad) size *= 2;
-      if (outgoing.empty() || SinceBoot() < end) continue;
+      if (outgoing.empty() || calls < kRoundCallsMax) continue;
       YieldAfter(probed_queue_);
       break;
     }
     just_held_.reset();
     return absl::OkStatus();
+  }
+
+  // How many of these rows belong to the first half of their queues.
+  static size_t FirstQueues(const std::deque<Outgoing>& outgoing, size_t size) {
+    std::vector<size_t> starts;
+    for (size_t i = 1; i < size; ++i) {
+      if (outgoing[i].row.queue != outgoing[i - 1].row.queue) starts.push_back(i);
+    }
+    return starts[(starts.size() - 1) / 2];
   }
 
   absl::StatusOr<std::vector<absl::Status>> Send(const std::deque<Outgoing>& outgoing, size_t size) {
@@ -237,9 +263,7 @@ class Relay {
   }
 
   void Note(const OutboxRow& row, const absl::Status& result) {
-    const bool for_good = !IsClusterOutage(result) && (absl::IsInvalidArgument(result) ||
-                                                       absl::IsAlreadyExists(result) || client::IsSetNotOpen(result));
-    if (!result.ok() && !for_good) return HoldQueue(row, result);
+    if (!result.ok() && !IsForGood(result)) return HoldQueue(row, result);
     if (const auto hold = holds_.find(row.queue); hold != holds_.end()) {
       hold->second.pause = absl::ZeroDuration();
       if (++hold->second.rows >= kRoundRowsMax) holds_.erase(hold);
@@ -260,7 +284,8 @@ class Relay {
     hold.until = SinceBoot() + hold.pause;
     hold.rows = std::max<size_t>(1, hold.rows / 4);
     const std::string why = WhyNotRelayed(refusal);
-    if (why != row.waits_for) fates_.push_back({.key = row.key, .kind = RowFate::Kind::kWaits, .why = why});
+    if (why != row.waits_for && !row.is_locked)
+      fates_.push_back({.key = row.key, .kind = RowFate::Kind::kWaits, .why = why});
     if (IsClusterOutage(refusal)) return;
     row_problems_.Report(absl::StrCat(client::ReasonOf(refusal), " ", row.queue),
                          absl::StrCat("the rows for queue ", row.queue, " wait: ", why));

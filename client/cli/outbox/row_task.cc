@@ -5,9 +5,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "absl/time/clock.h"
 #include "client/cli/base/arguments.h"
+#include "client/cpp/base/failure.h"
 #include "common/proto/proto_time.h"
 #include "common/text/names.h"
+#include "server/requests/enqueue_plan.h"
 #include "server/rest/json_fields.h"
 
 namespace fila::cli {
@@ -29,6 +32,16 @@ absl::Status ReadRowOptions(const std::string& json, v1::NewTask& task) {
   }
   if (task.queue().empty() && task.payload().empty()) return absl::OkStatus();
   return BadRow("the queue and the payload belong in their columns, not in options");
+}
+
+// A node would refuse the whole batch for such a task, and finding it would take many calls.
+absl::Status CheckAsNode(const v1::NewTask& task) {
+  static const auto* const settings = new api::ApiSettings;
+  v1::EnqueueRequest request;
+  *request.mutable_task() = task;
+  storage::v1::EnqueueCommand command;
+  const api::Refusal refusal = api::FillEnqueue(request, *settings, absl::Now(), &command);
+  return refusal ? client::Classify(api::ToRpcStatus(*refusal)).status : absl::OkStatus();
 }
 
 // A valid `duration` becomes at least `least`.
@@ -53,6 +66,7 @@ absl::StatusOr<v1::NewTask> TaskOfRow(OutboxRow& row) {
   if (task.task_id().empty()) task.set_task_id(row.task_id);
   // Without an id, each repeat would add another task.
   if (task.task_id().empty() || !IsUtf8(task.task_id())) return BadRow("task_id must be 1-128 bytes of text");
+  if (absl::Status valid = CheckAsNode(task); !valid.ok()) return valid;  // each node has its own limit for payloads
   task.set_payload(std::move(row.payload));
   return task;
 }

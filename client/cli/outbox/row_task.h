@@ -9,10 +9,10 @@
 
 namespace fila::cli {
 
-// Takes the row's payload. The task has an id, but no queue. Checks only what a node can't: INVALID_ARGUMENT.
+// Takes the row's payload. The task has an id, but no queue. INVALID_ARGUMENT if no node would accept it.
 absl::StatusOr<v1::NewTask> TaskOfRow(OutboxRow& row);
 
-// Makes the task's delay, max_delay and ttl count from `age` ago. Leaves invalid ones for the node to refuse.
+// Makes the task's delay, max_delay and ttl count from `age` ago.
 void CountFromInsert(absl::Duration age, v1::NewTask& task);
 
 }  // namespace fila::cli

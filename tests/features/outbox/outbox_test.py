@@ -6,6 +6,7 @@ import contextlib
 import datetime
 import itertools
 import os
+import re
 import signal
 import sys
 import threading
@@ -223,6 +224,44 @@ class Holds(Case):
         NODE.fila("queue", "resume", self.queue)
         self.assertEqual(self.outbox.take(self.queue, 1500), numbers(1500))
 
+    def test_a_locked_row_holds_up_only_its_queue_and_is_not_sent_meanwhile(self) -> None:
+        self.outbox.fill(4, f"'{self.queue}'")
+        editor = self.outbox.transaction()
+        editor.execute("UPDATE fila_outbox SET payload = 'edited' WHERE payload = '1'; "
+                       "DELETE FROM fila_outbox WHERE payload = '2'")
+        self.outbox.relay().wait_for("another transaction has locked")
+        self.outbox.add(f"z-{self.queue}", "passes")
+        self.assertEqual((self.outbox.take(f"z-{self.queue}", 1), self.outbox.added(self.queue)), (["passes"], 1))
+        editor.connection.commit()
+        self.assertEqual(self.outbox.take(self.queue, 3), ["0", "edited", "3"])
+
+    def test_row_level_security_is_an_error(self) -> None:
+        user = f"{self.queue}_relay"
+        self.outbox.sql(f"CREATE USER {user} PASSWORD 'p'; GRANT ALL ON fila_outbox TO {user};"
+                        "ALTER TABLE fila_outbox ENABLE ROW LEVEL SECURITY")
+        url = self.outbox.url.replace("postgres@", f"{user}:p@")
+        self.outbox.relay(url=url).wait_for("row-level security")
+        self.assertIn("row-level security", NODE.run("outbox", "status", url).stderr)
+
+    def test_bad_options_and_full_queues_cost_few_calls(self) -> None:
+        def refusals() -> int:
+            return sum(map(int, re.findall(r"^fila_rejections_total{.*} (\d+)$", cluster.get(1, "/metrics"), re.M)))
+
+        cluster = self.enterContext(Cluster(ids=(1,)))
+        outbox = self.enterContext(Outbox(POSTGRES, cluster))
+        outbox.fill(900, "'q'", "i", """CASE WHEN i % 2 = 0 THEN '{"priority": 10}' END""")
+        relay = outbox.relay()
+        outbox.drain()
+        self.assertEqual((outbox.added("q"), len(outbox.errors()), refusals()), (450, 450, 0))
+        relay.stop()
+        for number in range(10):
+            cluster.fila("queue", "create", f"full-{number}", "--max-tasks", "1")
+        outbox.fill(900, "'full-' || i % 10")
+        outbox.fill(2, "'z'")
+        outbox.relay("--poll-interval", "1m")  # one round, and no retries
+        outbox.take("z", 2)
+        self.assertIn(refusals(), range(10, 40))
+
     def test_forbidden_queues_wait_without_a_flood_of_lines(self) -> None:
         cluster = Cluster(ids=(1,)).guard("boss", caller("boss", "boss", admin=["*"], enqueue=["*"]),
                                           caller("relay", "relay", enqueue=["open"]))
@@ -370,8 +409,12 @@ class Faults(unittest.TestCase):
         self.start(1)
         self.cluster.fila("queue", "create", "q")
         self.outbox.add("q", "once")
+        self.outbox.sql("""
+            CREATE FUNCTION gate() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+              PERFORM pg_advisory_xact_lock_shared(1); RETURN old; END $$;
+            CREATE TRIGGER gate BEFORE DELETE ON fila_outbox FOR EACH ROW EXECUTE FUNCTION gate()""")
         blocker = self.outbox.transaction()
-        blocker.execute("SELECT 1 FROM fila_outbox FOR UPDATE")
+        blocker.execute("SELECT pg_advisory_xact_lock(1)")
         relay = self.outbox.relay()
         wait_until("it waits", lambda: self.outbox.sql("SELECT 1 FROM pg_locks WHERE NOT granted"))
         return relay, blocker
@@ -411,23 +454,18 @@ class Faults(unittest.TestCase):
         """The first relay has the lock, and gets its rows only after a second one has sent them."""
         self.start(1)
         self.cluster.fila("queue", "create", "q")
-        self.outbox.sql("""
-            CREATE USER slow PASSWORD 'p'; GRANT ALL ON fila_outbox TO slow;
-            ALTER TABLE fila_outbox ENABLE ROW LEVEL SECURITY;
-            CREATE FUNCTION gate() RETURNS bool LANGUAGE plpgsql AS $$ BEGIN
-              IF starts_with(current_query(), '/* fila outbox */') THEN PERFORM pg_advisory_xact_lock_shared(1); END IF;
-              RETURN true; END $$;
-            CREATE POLICY gate ON fila_outbox USING (gate())""")
-        gate = self.outbox.transaction()
-        gate.execute("SELECT pg_advisory_xact_lock(1)")
+        gate, relays_lock = self.outbox.transaction(), "1718185057, 'fila_outbox'::regclass::oid::int"
+        gate.execute(f"SELECT pg_advisory_lock({relays_lock})")
         self.outbox.fill(1, "'q'", payload)
         self.outbox.fill(1, "'q'", "'last'")
-        url = self.outbox.url.replace("postgres@", "slow:p@")
-        frozen = self.outbox.relay(url=url)
+        frozen = self.outbox.relay()
+        frozen.wait_for("relaying")
+        # It can still find the queue, but not lock its rows.
+        gate.execute(f"LOCK TABLE fila_outbox IN EXCLUSIVE MODE; SELECT pg_advisory_unlock({relays_lock})")
         wait_until("it reads", lambda: self.outbox.sql("SELECT 1 FROM pg_locks WHERE NOT granted"))
         freeze(frozen.process.pid)
         gate.connection.rollback()
-        other = self.outbox.relay(url=url)
+        other = self.outbox.relay()
         self.outbox.drain()
         added = self.outbox.added("q")
         self.finish_and_forget(added)
