@@ -193,7 +193,7 @@ class Batches(Case):
 
     def test_a_lone_task_runs_and_is_retried_if_its_batch_fails(self):
         sizes, queue = self.handle(["/flaky"], seconds=0.1)
-        self.assertEqual((sizes, queue.dead, len(self.rows("visits"))), ([1, 1], 0, 1))
+        self.assertEqual((sizes, queue.dead, [page for _, page in self.rows("visits")]), ([1, 1], 0, ["/flaky"]))
 
 
 if __name__ == "__main__":
