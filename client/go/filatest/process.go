@@ -22,11 +22,12 @@ import (
 const (
 	// For sh -c, with the data's folder and the node's command. The first line of its input has further flags. A second
 	// one kills the node. So does the end of the input, which also deletes the data: the system closes the pipe however
-	// this process ends, and Docker closes a container's input when its client is gone.
-	lifeline = "trap 'kill -9 $node $!; wait; command -p rm -rf -- \"$0\"; exit 1' HUP INT TERM; " +
+	// this process ends, and Docker closes a container's input when its client is gone. The shell leads a process
+	// group, and kills that last, because the command can be a script that has started the node.
+	lifeline = "trap 'kill -9 $node $!; wait; command -p rm -rf -- \"$0\"; kill -9 -$$; exit 1' HUP INT TERM; " +
 		"trap '' PIPE; read -r flags; exec 3<&0; \"$@\" $flags & node=$!; " +
 		"{ read -r line <&3 && kill -9 $node || kill $$; } & " +
-		"wait $node; code=$?; kill -9 $! 2>/dev/null; exit $code"
+		"wait $node; code=$?; kill -9 $! 2>/dev/null; [ $code != 137 ] || kill -9 -$$; exit $code"
 	// Anybody could publish an image with the name of ours, so it is never pulled.
 	dockerRun = "run --rm --interactive --pull=never --no-healthcheck --cap-drop=ALL --tmpfs=/tmp --entrypoint=sh " +
 		"--publish=127.0.0.1::50051 --publish=127.0.0.1::8080 --env=FILA_PORT=50051 --env=FILA_HTTP_PORT=8080 " +

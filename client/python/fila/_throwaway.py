@@ -19,13 +19,15 @@ from typing import Dict, List, Optional, Sequence, Tuple
 from fila import _clock
 
 PATIENCE_SECONDS = 120.0
+LOG_SECONDS = 1.0
 # For sh -c, with the data's folder and the node's command. The first line of its input has further flags. A second one
 # kills the node. So does the end of the input, which also deletes the data: the system closes the pipe however this
-# process ends, and Docker closes a container's input when its client is gone.
-LIFELINE = ("trap 'kill -9 $node $!; wait; command -p rm -rf -- \"$0\"; exit 1' HUP INT TERM; "
+# process ends, and Docker closes a container's input when its client is gone. The shell leads a process group, and
+# kills that last, because the command can be a script that has started the node.
+LIFELINE = ("trap 'kill -9 $node $!; wait; command -p rm -rf -- \"$0\"; kill -9 -$$; exit 1' HUP INT TERM; "
             "trap '' PIPE; read -r flags; exec 3<&0; \"$@\" $flags & node=$!; "
             "{ read -r line <&3 && kill -9 $node || kill $$; } & "
-            "wait $node; code=$?; kill -9 $! 2>/dev/null; exit $code")
+            "wait $node; code=$?; kill -9 $! 2>/dev/null; [ $code != 137 ] || kill -9 -$$; exit $code")
 # Anybody could publish an image with the name of ours, so it is never pulled.
 DOCKER_RUN = ("run --rm --interactive --pull=never --no-healthcheck --cap-drop=ALL --tmpfs=/tmp --entrypoint=sh "
               "--publish=127.0.0.1::50051 --publish=127.0.0.1::8080 --env=FILA_PORT=50051 --env=FILA_HTTP_PORT=8080 "
@@ -44,6 +46,7 @@ class Process(subprocess.Popen):  # type: ignore[type-arg]
         self._log = tempfile.TemporaryFile()
         super().__init__(command, stdin=subprocess.PIPE, stdout=self._log, stderr=self._log, env=environment,
                          bufsize=0, start_new_session=True)
+        self._began = _clock.now()
         _processes.add(self)
 
     def tell(self, line: str) -> None:
@@ -66,8 +69,11 @@ class Process(subprocess.Popen):  # type: ignore[type-arg]
 
     def has_its_ports(self) -> bool:
         """Until then, another program can answer there, and a failed connection can make grpcio 1.51 hang a fork.
-        Windows can't look, but has neither forks nor a filad."""
-        return not hasattr(os, "pread") or b" node_started " in os.pread(self._log.fileno(), 1 << 20, 0)
+        Windows can't look, but has neither forks nor a filad. And a script can send the log elsewhere."""
+        if not hasattr(os, "pread"):
+            return True
+        log = os.pread(self._log.fileno(), 1 << 20, 0)
+        return b" node_started " in log or _clock.now() > self._began + LOG_SECONDS
 
     def last_words(self) -> str:
         """Only after its end, because it shares the file's position."""

@@ -16,6 +16,7 @@ import os
 import random
 import shutil
 import socket
+import sys
 import tempfile
 import time
 from dataclasses import dataclass, field
@@ -271,7 +272,7 @@ def _plain_client(servers: str, timeout: float) -> Client:
 def _filad_of_archive() -> Optional[str]:
     """The release archive has this file as python/fila/testing.py."""
     top = os.path.realpath(os.path.join(__file__, "../../.."))
-    is_archive = os.path.isfile(os.path.join(top, "run-local.sh"))
+    is_archive = sys.platform == "linux" and os.path.isfile(os.path.join(top, "run-local.sh"))
     return shutil.which(os.path.join(top, "bin/filad")) if is_archive else None
 
 

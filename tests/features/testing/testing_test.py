@@ -134,6 +134,19 @@ def leaves_nothing_however_it_ends(stage: Stage) -> None:
         stage.check_nothing_is_left()
 
 
+def leaves_nothing_behind_a_script(stage: Stage) -> None:
+    """It has no exec, and keeps the node's log."""
+    script = stage.path / "wrapper"
+    script.write_text(f'#!/bin/sh\n"{FILAD}" "$@" >/dev/null 2>&1\n')
+    script.chmod(0o755)
+    stage.environment["FILAD"] = str(script)
+    for end in lambda: stage.finish("exit"), lambda: stage.process.kill():
+        stage.hold()
+        end()
+        stage.process.wait(PATIENCE_SECONDS)
+        stage.check_nothing_is_left()
+
+
 def leaves_the_next_owner_of_its_ports_alone(stage: Stage) -> None:
     for order, complaint in ("clear", "no node of this|node has ended"), ("enqueue", "Unavailable|FilaError|fila: "):
         stage.hold()
@@ -221,7 +234,7 @@ def all_tests() -> Iterator[tuple[str, Callable[[], None]]]:
               says_what_is_missing)
     own = {"python": [leaves_nothing_to_a_forked_child], "go": [leaves_nothing_after_a_timeout], "typescript": []}
     yield from named("Rules", [the_languages_start_a_node_alike]).items()
-    for place, more in ("Here", []), ("InDocker", [is_private_and_ends_with_a_killed_client]):
+    for place, more in ("Here", [leaves_nothing_behind_a_script]), ("InDocker", [is_private_and_ends_with_a_killed_client]):
         for language in own:
             for name, test in named(f"{place}/{language}", [*shared, *own[language], *more]).items():
                 yield name, functools.partial(play, test, language, place == "InDocker")

@@ -7,10 +7,10 @@ import { tmpdir } from "node:os";
 import { basename, delimiter, join, resolve } from "node:path";
 import { after, cancel, now, sleep } from "./timers.js";
 const PATIENCE = 120000;
-const LIFELINE = "trap 'kill -9 $node $!; wait; command -p rm -rf -- \"$0\"; exit 1' HUP INT TERM; " +
+const LIFELINE = "trap 'kill -9 $node $!; wait; command -p rm -rf -- \"$0\"; kill -9 -$$; exit 1' HUP INT TERM; " +
     "trap '' PIPE; read -r flags; exec 3<&0; \"$@\" $flags & node=$!; " +
     "{ read -r line <&3 && kill -9 $node || kill $$; } & " +
-    "wait $node; code=$?; kill -9 $! 2>/dev/null; exit $code";
+    "wait $node; code=$?; kill -9 $! 2>/dev/null; [ $code != 137 ] || kill -9 -$$; exit $code";
 const DOCKER_RUN = "run --rm --interactive --pull=never --no-healthcheck --cap-drop=ALL --tmpfs=/tmp --entrypoint=sh " +
     "--publish=127.0.0.1::50051 --publish=127.0.0.1::8080 --env=FILA_PORT=50051 --env=FILA_HTTP_PORT=8080 " +
     "--env=FILA_HOST=0.0.0.0 --env=FILA_ALLOW_INSECURE_BIND=true --env=FILA_DATA_DIR=/tmp/data " +
