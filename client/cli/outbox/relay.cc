@@ -25,8 +25,9 @@ constexpr absl::Duration kHoldPauseMax = absl::Seconds(1);
 // Finding the rows that a node refuses takes many calls. After this many, it is the next queue's turn.
 constexpr int kRoundCallsMax = 32;
 // Deleted rows slow the search for waiting ones until a vacuum removes them. The relay then rests this many times as
-// long as the search took, so that it stays a small load.
+// long as the search took, so that it stays a small load. But on a busy server, any search can take a few milliseconds.
 constexpr int kRestFactor = 20;
+constexpr absl::Duration kUsualSearchMax = absl::Milliseconds(4);
 constexpr absl::Duration kRestMax = absl::Seconds(5);
 constexpr absl::Duration kUngroupedShiftMax = absl::Seconds(1);  // see DueOrder
 constexpr absl::Duration kProblemForgottenAfter = absl::Minutes(1);
@@ -152,7 +153,7 @@ class Relay {
     last_search_cost_ = std::exchange(search_cost_, absl::ZeroDuration());
     if (std::exchange(more_waits_, false)) return absl::ZeroDuration();
     if (absl::Status unlocked = table_.Unlock(); !unlocked.ok()) return unlocked;
-    return std::max(poll_interval_, std::min(kRestFactor * cost, kRestMax));
+    return std::max(poll_interval_, std::min(kRestFactor * (cost - kUsualSearchMax), kRestMax));
   }
 
   absl::Status Move(const std::vector<OutboxTable::Share>& shares) {
