@@ -22,8 +22,10 @@ namespace {
 constexpr absl::Duration kOutagePause = absl::Milliseconds(500);
 constexpr absl::Duration kHoldPauseMin = absl::Milliseconds(20);
 constexpr absl::Duration kHoldPauseMax = absl::Seconds(1);
-// Finding the rows that a node refuses takes many calls. After this many, it is the next queue's turn.
+// Finding the rows that a node refuses takes many calls. After this many, it is the next queue's turn. So it is
+// after this time, once a bad row is found: a full queue is found only once, but bad rows can go on and on.
 constexpr int kRoundCallsMax = 32;
+constexpr absl::Duration kRoundSearchTime = absl::Milliseconds(200);
 // Deleted rows slow the search for waiting ones until a vacuum removes them. The relay then rests this many times as
 // long as the search took, so that it stays a small load. But on a busy server, any search can take a few milliseconds.
 constexpr int kRestFactor = 20;
@@ -192,6 +194,7 @@ class Relay {
   absl::Status SendAll(std::deque<Outgoing>& outgoing) {
     just_held_.reset();
     int calls = 0;
+    const absl::Time end = SinceBoot() + kRoundSearchTime;
     for (size_t size = kRoundRowsMax; !outgoing.empty() && !stop_.HasBeenNotified();) {
       if (absl::Status locked = table_.KeepLock(); !locked.ok()) return locked;
       size = std::min(size, outgoing.size());
@@ -214,7 +217,7 @@ class Relay {
       while (!outgoing.empty() && outgoing.front().row.queue == just_held_) outgoing.pop_front();
       const bool was_bad = !fates_.empty() && fates_.back().kind == RowFate::Kind::kRefused;  // they often come in runs
       if (size > 1 || !was_bad) size *= 2;
-      if (outgoing.empty() || calls < kRoundCallsMax) continue;
+      if (outgoing.empty() || (calls < kRoundCallsMax && (!was_bad || SinceBoot() < end))) continue;
       YieldAfter(probed_queue_);
       break;
     }
