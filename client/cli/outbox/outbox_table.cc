@@ -36,7 +36,8 @@ constexpr absl::Duration kSilentRelayMax = absl::Seconds(10);  // more than kLoc
 constexpr char kBeginSql[] = R"(BEGIN ISOLATION LEVEL READ COMMITTED;
 SELECT set_config('statement_timeout', '$0', true), set_config('idle_in_transaction_session_timeout', '$1', true),
        set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
-       set_config('enable_sort', 'off', true), set_config('jit', 'off', true), set_config('row_security', 'off', true);)";
+       set_config('enable_sort', 'off', true), set_config('jit', 'off', true),
+       set_config('row_security', 'off', true);)";
 
 // Jumps from queue to queue in the index, so a backlog costs nothing. After the last queue comes NULL.
 constexpr char kFindQueuesSql[] = R"(

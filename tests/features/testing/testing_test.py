@@ -234,7 +234,8 @@ def all_tests() -> Iterator[tuple[str, Callable[[], None]]]:
               says_what_is_missing)
     own = {"python": [leaves_nothing_to_a_forked_child], "go": [leaves_nothing_after_a_timeout], "typescript": []}
     yield from named("Rules", [the_languages_start_a_node_alike]).items()
-    for place, more in ("Here", [leaves_nothing_behind_a_script]), ("InDocker", [is_private_and_ends_with_a_killed_client]):
+    places = {"Here": [leaves_nothing_behind_a_script], "InDocker": [is_private_and_ends_with_a_killed_client]}
+    for place, more in places.items():
         for language in own:
             for name, test in named(f"{place}/{language}", [*shared, *own[language], *more]).items():
                 yield name, functools.partial(play, test, language, place == "InDocker")
