@@ -162,7 +162,7 @@ class Relay {
     absl::StatusOr<OutboxTable::Rows> read = table_.Read(shares);
     if (!read.ok()) return read.status();
     if (read->more) YieldAfter(read->rows.back().queue);
-    std::deque<Outgoing> outgoing, doubtful;  // a queue that may refuse again must not spoil the others' batch
+    std::deque<Outgoing> outgoing;
     for (OutboxRow& row : read->rows) {
       if (row.is_locked) HoldQueue(row, absl::FailedPreconditionError("another transaction has locked one of them"));
       if (row.queue == just_held_) continue;
@@ -172,10 +172,11 @@ class Relay {
         outgoing.push_back({std::move(row), *std::move(task)});
       }
     }
-    const auto held = std::ranges::stable_partition(
-        outgoing, [this](const Outgoing& one) { return !holds_.contains(one.row.queue); });
-    doubtful.assign(std::make_move_iterator(held.begin()), std::make_move_iterator(held.end()));
-    outgoing.erase(held.begin(), held.end());
+    // A queue that may refuse again must not spoil the others' batch.
+    const auto held = std::stable_partition(outgoing.begin(), outgoing.end(),
+                                            [this](const Outgoing& one) { return !holds_.contains(one.row.queue); });
+    std::deque<Outgoing> doubtful(std::make_move_iterator(held), std::make_move_iterator(outgoing.end()));
+    outgoing.erase(held, outgoing.end());
     absl::Status status = SendAll(outgoing);
     if (status.ok()) status = SendAll(doubtful);
     // A backlog stays with one relay, because another would not know how late its delayed tasks are (DueOrder).
