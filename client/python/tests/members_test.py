@@ -68,7 +68,7 @@ class Lookouts(unittest.TestCase):
             try:
                 with mock.patch.object(client._calls._route, "refreshed") as refreshed:
                     client.enqueue("mail", "x")
-                    wait_until("the child has asked", lambda: refreshed.called and refreshed.call_args.args[1])
+                    wait_until("the child has asked", lambda: refreshed.call_args and refreshed.call_args.args[1])
                 os._exit(0)
             finally:
                 os._exit(1)
