@@ -41,7 +41,7 @@ namespace fila::queue {
 // 9: a retry delay without a maximum does not stop the backoff from growing; a set takes any duplicate; the distance
 //    to the wall clock is recorded, and cluster time can catch up;
 //    a low disk limits what workers, schedules and purges add; retries are counted and have an index; tasks have
-//    checkpoints.
+//    checkpoints; a refusal says if the task is larger than its whole queue can be.
 inline constexpr uint32_t kApplyVersion = 9;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
@@ -104,6 +104,7 @@ inline constexpr uint32_t kApplyVersionOfDiskLevels = 9;
 inline constexpr uint32_t kApplyVersionOfLeastDelays = 9;
 inline constexpr uint32_t kApplyVersionOfRetryIndex = 9;
 inline constexpr uint32_t kApplyVersionOfAcceptedOutsiders = 9;
+inline constexpr uint32_t kApplyVersionOfOversizedTasks = 9;
 inline constexpr uint32_t kApplyVersionOfClockChanges = kClockChanges.apply_version;
 inline constexpr uint32_t kApplyVersionOfCheckpoints = kCheckpoints.apply_version;
 static_assert(kGroupSettings.apply_version == kApplyVersionOfGroupGates);

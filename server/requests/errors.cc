@@ -272,6 +272,15 @@ Error QueueFull() {
       .retry_after = absl::Milliseconds(500)};
 }
 
+// Clients still retry it, because the limit can be raised.
+Error TaskLargerThanQueue(uint64_t max_bytes) {
+  Error error = QueueFull();
+  error.message = absl::StrCat("The task alone is larger than the queue's max_bytes (", max_bytes,
+                               "), so it was not added. Make it smaller, or raise the limit.");
+  error.metadata.emplace_back("exceeded_max_bytes", absl::StrCat(max_bytes));
+  return error;
+}
+
 Error TaskNotRemembered(std::string_view queue, std::string_view task_id) {
   return MissingTask(
       queue, task_id,

@@ -96,6 +96,8 @@ Error OtherParent(std::string_view name);
 // The queue accepts no new tasks.
 Error QueuePaused();
 Error QueueFull();
+// The same for a task that would not even fit into the empty queue.
+Error TaskLargerThanQueue(uint64_t max_bytes);
 
 // The queue has no such task, and remembers no finished one.
 Error TaskNotFound(std::string_view queue, std::string_view task_id);

@@ -18,6 +18,7 @@ namespace {
 // Why a queue or a set takes no new tasks, if that is why a task was refused.
 std::optional<Error> RefusalByQueue(const EnqueueException& exception) {
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED) return QueuePaused();
+  if (exception.exceeded_max_bytes() != 0) return TaskLargerThanQueue(exception.exceeded_max_bytes());
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL) return QueueFull();
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN) return SetNotOpen();
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_OUTSIDE_SET) return TaskOutsideSet();

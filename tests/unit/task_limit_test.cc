@@ -89,6 +89,25 @@ TEST_F(TaskLimitTest, BytesAreFreeWhenTheirTaskHasEnded) {
   EXPECT_THAT(Exceptions(RunOne(Sized("g", 1))), ElementsAre(kFull)) << "purged tasks were counted twice";
 }
 
+TEST_F(TaskLimitTest, ARefusalSaysIfTheTaskCanNeverFit) {
+  const auto exceeded = [this](const Command& command) {
+    return RunOne(command).enqueue().exceptions(0).exceeded_max_bytes();
+  };
+  Run({Sized("a", 60)});
+  Configure([](QueueSettings* settings) { settings->set_max_bytes(100); });
+  EXPECT_EQ(exceeded(Sized("b", 100)), 0U);
+  Command large = Sized("c", 101);
+  EXPECT_EQ(exceeded(large), 100U);
+  large.mutable_enqueue()->set_atomic(true);
+  EXPECT_EQ(exceeded(large), 100U);
+  Command several;
+  several.mutable_enqueue_several()->set_atomic(true);
+  *several.mutable_enqueue_several()->add_parts() = large.enqueue();
+  EXPECT_EQ(exceeded(several), 100U);
+  Configure([](QueueSettings* settings) { settings->set_enqueues_paused(true); });
+  EXPECT_EQ(exceeded(large), 0U) << "a paused queue gives that as its reason";
+}
+
 TEST_F(TaskLimitTest, DeadLettersCountUntilTheyAreGone) {
   Run({Enqueue({"a"})});
   Configure([](QueueSettings* settings) {

@@ -5,11 +5,23 @@
 
 #include "client/cpp/cluster/calls.h"
 #include "client/cpp/cluster/unary_call.h"
+#include "google/rpc/error_details.pb.h"
 
 namespace fila::cli {
 namespace {
 
-// Drops the advice to retry from a refusal for lack of room. The relay does that itself, between other work.
+// Changes a refusal for lack of room. It loses the advice to retry, since the relay does that itself, between other
+// work. And a task that is larger than its queue can be becomes invalid, or it would block the queue for good.
+void AdaptRefusal(google::rpc::Status& refusal) {
+  for (google::protobuf::Any& detail : *refusal.mutable_details()) {
+    google::rpc::ErrorInfo info;
+    if (detail.UnpackTo(&info) && info.metadata().contains("exceeded_max_bytes")) {
+      refusal.set_code(grpc::INVALID_ARGUMENT);
+    }
+    if (detail.Is<google::rpc::RetryInfo>()) detail.Clear();
+  }
+}
+
 void StartBatchOnce(client::Stubs& node, grpc::ClientContext* context, const v1::EnqueueBatchRequest* request,
                     v1::EnqueueBatchResponse* response, std::function<void(grpc::Status)> done) {
   client::StartEnqueueBatch(node, context, request, response, [done = std::move(done)](const grpc::Status& status) {
@@ -17,10 +29,8 @@ void StartBatchOnce(client::Stubs& node, grpc::ClientContext* context, const v1:
     if (status.error_code() != grpc::RESOURCE_EXHAUSTED || !rich.ParseFromString(status.error_details())) {
       return done(status);
     }
-    for (google::protobuf::Any& detail : *rich.mutable_details()) {
-      if (detail.type_url().ends_with(".RetryInfo")) detail.Clear();
-    }
-    done({status.error_code(), status.error_message(), rich.SerializeAsString()});
+    AdaptRefusal(rich);
+    done({static_cast<grpc::StatusCode>(rich.code()), status.error_message(), rich.SerializeAsString()});
   });
 }
 
@@ -54,12 +64,13 @@ absl::StatusOr<std::vector<absl::Status>> BatchSender::Send(v1::EnqueueBatchRequ
     request.set_queue(tasks[0].queue());
     for (v1::NewTask& task : tasks) task.clear_queue();
   }
-  const auto response =
+  auto response =
       CallAndWait<v1::EnqueueBatchResponse>(*core_, client::Effect::kWrite, StartBatchOnce, std::move(request));
   if (!response.ok()) return response.status();
   if (response->results_size() != count) return absl::UnavailableError("the node did not send a result for each task");
   std::vector<absl::Status> results;
-  for (const v1::EnqueueResult& result : response->results()) {
+  for (v1::EnqueueResult& result : *response->mutable_results()) {
+    if (result.has_error()) AdaptRefusal(*result.mutable_error());
     results.push_back(result.has_receipt() ? absl::OkStatus() : client::Classify(result.error()).status);
   }
   return results;

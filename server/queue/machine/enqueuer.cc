@@ -141,9 +141,21 @@ bool Enqueuer::RefuseAll(CachedQueue* queue, const EnqueueView& command, Load* l
   }
   for (uint32_t i = 0; i < command.tasks.size(); ++i) {
     const auto why = refused.find(i);
-    AddException(outcome, i, why == refused.end() ? storage::v1::ENQUEUE_EXCEPTION_KIND_ABORTED : why->second, nullptr);
+    AddRefusal(queue, command, i, why == refused.end() ? storage::v1::ENQUEUE_EXCEPTION_KIND_ABORTED : why->second,
+               outcome);
   }
   return true;
+}
+
+void Enqueuer::AddRefusal(const CachedQueue* queue, const EnqueueView& command, uint32_t position,
+                          EnqueueExceptionKind why, EnqueueOutcome* outcome) const {
+  AddException(outcome, position, why, nullptr);
+  if (why != storage::v1::ENQUEUE_EXCEPTION_KIND_FULL || entry_.version < kApplyVersionOfOversizedTasks) return;
+  const TaskToAddView& task = command.tasks[position];
+  const uint64_t limit = queue->settings.max_bytes();
+  if (ContentBytes(TraceOf(task, entry_.version), HeadersOf(command, task), task.payload) > limit) {
+    outcome->mutable_exceptions()->rbegin()->set_exceeded_max_bytes(limit);  // 0 if there is no limit
+  }
 }
 
 // The caller learns that its task was refused, so a late copy of the command must not add it when the queue takes tasks
@@ -199,7 +211,8 @@ void Enqueuer::AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t 
   row.content_bytes = ContentBytes(TraceOf(task, entry_.version), HeadersOf(command, task), task.payload);
   Load load;
   AddLoad(*queue, task, row.content_bytes, &load);
-  if (const auto why = WhyRefused(queue, command, task, load)) return AddException(outcome, position, *why, nullptr);
+  if (const auto why = WhyRefused(queue, command, task, load))
+    return AddRefusal(queue, command, position, *why, outcome);
   row.content_hash = hash;
   if (set.has_value()) row.member_of = sets_.Join(&*set);
   if (task.redriven != nullptr) {
@@ -233,9 +246,11 @@ void Enqueuer::EnqueueSeveral(const storage::v1::EnqueueSeveralCommand& command,
     const uint32_t end = first + static_cast<uint32_t>(part.tasks_size());
     if (refusal.has_value()) {
       for (uint32_t position = first; position < end; ++position) {
-        const bool is_cause = position == refusal->position();
-        AddException(outcome, position, is_cause ? refusal->kind() : storage::v1::ENQUEUE_EXCEPTION_KIND_ABORTED,
-                     nullptr);
+        if (position == refusal->position()) {
+          *outcome->add_exceptions() = *refusal;
+        } else {
+          AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_ABORTED, nullptr);
+        }
       }
     } else {
       EnqueueOutcome added;

@@ -77,6 +77,9 @@ class Enqueuer {
   // Refuses all tasks if one must be refused. `queue` is null if it does not exist yet. `load` is what comes to it
   // before them; they are added to that.
   bool RefuseAll(CachedQueue* queue, const EnqueueView& command, Load* load, storage::v1::EnqueueOutcome* outcome);
+  // Reports that the task at `position` was not added. `queue` can be null unless it is full.
+  void AddRefusal(const CachedQueue* queue, const EnqueueView& command, uint32_t position,
+                  storage::v1::EnqueueExceptionKind why, storage::v1::EnqueueOutcome* outcome) const;
   // Why the queue does not take this new task, if so: it is paused or full, or has refused the task before, in a copy
   // of the same command. `load` is what comes to the queue, this task included.
   std::optional<storage::v1::EnqueueExceptionKind> WhyRefused(CachedQueue* queue, const EnqueueView& command,

@@ -155,6 +155,18 @@ class Rows(Case):
         self.assertEqual(self.outbox.take(self.queue, 18), payloads)
         self.assertEqual(relay.log().count("QUEUE_FULL"), 1)
 
+    def test_a_row_that_can_never_fit_its_queue_is_refused(self) -> None:
+        NODE.fila("queue", "create", self.queue, "--max-bytes", "3000")
+        for payload in ("first", "x" * 3001, "y" * 3000, "last"):
+            self.outbox.add(self.queue, payload)
+        self.outbox.add(f"z-{self.queue}", "passes")
+        self.outbox.relay()
+        self.assertEqual(self.outbox.take(self.queue, 3), ["first", "y" * 3000, "last"])
+        self.outbox.add(self.queue, "alone".ljust(3001))
+        self.outbox.drain()
+        self.assertEqual(["larger than the queue's max_bytes (3000)" in error for error in self.outbox.errors()],
+                         [True, True])
+
 
 class Connections(Case):
     def test_libpqs_settings_work_and_no_password_is_shown(self) -> None:
