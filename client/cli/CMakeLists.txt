@@ -21,7 +21,8 @@ fila_layer(NAME fila_cli
     settings/staying.cc
     work/left_behind.cc work/output_guard.cc work/parallel_printer.cc work/task_json.cc work/task_printer.cc
     work/work.cc
-    outbox/batch_sender.cc outbox/database.cc outbox/outbox.cc outbox/outbox_table.cc outbox/relay.cc outbox/row_task.cc
+    outbox/batch_sender.cc outbox/database.cc outbox/outbox.cc outbox/outbox_table.cc outbox/relay.cc
+    outbox/row_sender.cc outbox/row_task.cc
   LINK fila_client fila_journal fila_requests fila_rest_json fila_store tomlplusplus::tomlplusplus
        CLI11::CLI11 nlohmann_json::nlohmann_json absl::str_format
        OpenSSL::SSL ${CMAKE_DL_LIBS})

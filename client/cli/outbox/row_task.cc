@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
-#include "client/cli/base/arguments.h"
 #include "client/cpp/base/failure.h"
 #include "common/proto/proto_time.h"
 #include "common/text/names.h"
@@ -44,10 +43,10 @@ absl::Status CheckAsNode(const v1::NewTask& task) {
   return refusal ? client::Classify(api::ToRpcStatus(*refusal)).status : absl::OkStatus();
 }
 
-// A valid `duration` becomes at least `least`.
+// The duration becomes at least `least`, unless it is 0, which means none.
 void Shorten(google::protobuf::Duration& duration, absl::Duration by, absl::Duration least) {
   const absl::Duration given = FromProto(duration);
-  if (given >= least && given <= kScheduleMax) duration = ToProto(std::max(given - by, least));
+  if (given >= least) duration = ToProto(std::max(given - by, least));
 }
 
 }  // namespace
@@ -76,7 +75,7 @@ void CountFromInsert(absl::Duration age, v1::NewTask& task) {
   if (task.has_delay()) Shorten(*task.mutable_delay(), age, absl::ZeroDuration());
   if (task.has_max_delay()) Shorten(*task.mutable_max_delay(), age, absl::Microseconds(1));
   if (task.has_ttl()) Shorten(*task.mutable_ttl(), age, kRowTtlMin);
-  if (ttl < kRowTtlMin || ttl > std::min(age, kScheduleMax)) return;
+  if (ttl < kRowTtlMin || ttl > age) return;
   // It has expired in the table. If it expires again before it is due, its queue treats it like any expired task. It
   // must not replace a task that can still run.
   *task.mutable_delay() = ToProto(2 * kRowTtlMin);

@@ -1,0 +1,192 @@
+#include "client/cli/outbox/row_sender.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/cli/base/arguments.h"
+#include "client/cli/base/output.h"
+#include "client/cli/outbox/row_task.h"
+#include "client/cpp/base/failure.h"
+#include "common/proto/proto_time.h"
+#include "common/text/cut_text.h"
+
+namespace fila::cli {
+namespace {
+
+// Finding the rows that a node refuses takes many calls, so a round ends after this many, and the next queue goes on.
+constexpr int kRoundCallsMax = 32;
+// It also ends at the first bad row after this time. A full queue is found only once, but bad rows can go on and on.
+constexpr absl::Duration kRoundSearchTime = absl::Milliseconds(200);
+constexpr absl::Duration kUngroupedShiftMax = absl::Seconds(1);  // see DueOrder
+
+// For the table. A node's message names the task's place in a batch, which means nothing there.
+std::string WhyNotRelayed(const absl::Status& status) {
+  std::string text(status.message());
+  if (text.starts_with("tasks[") || text.starts_with("task.")) text.erase(0, text.find('.') + 1);
+  const std::string reason = client::OutcomeUnknown(status) ? "" : client::ReasonOf(status);
+  return Escape(reason.empty() ? text : absl::StrCat(text, " (", reason, ")"));
+}
+
+bool IsForGood(const absl::Status& refusal) {
+  return !IsClusterOutage(refusal) &&
+         (absl::IsInvalidArgument(refusal) || absl::IsAlreadyExists(refusal) || client::IsSetNotOpen(refusal));
+}
+
+client::Options OptionsOfRelay(Common common) {
+  common.timeout = std::min(common.timeout, kLockedCallMax);
+  common.on_wait = nullptr;
+  return OptionsOf(common);
+}
+
+}  // namespace
+
+RowSender::RowSender(const Common& common, OutboxTable& table, QueueHolds& holds, std::vector<RowFate>& fates,
+                     const absl::Notification& stop)
+    : table_(table),
+      holds_(holds),
+      fates_(fates),
+      stop_(stop),
+      sender_(OptionsOfRelay(common)),
+      fila_problems_(common),
+      row_problems_(common) {}
+
+absl::StatusOr<RowSender::Progress> RowSender::Send(std::vector<OutboxRow> rows) {
+  progress_ = {};
+  std::deque<Outgoing> outgoing = TasksOf(std::move(rows));
+  // A queue that may refuse again must not spoil the others' batch.
+  const auto held = std::stable_partition(outgoing.begin(), outgoing.end(),
+                                          [this](const Outgoing& one) { return !holds_.Has(one.row.queue); });
+  std::deque<Outgoing> doubtful(std::make_move_iterator(held), std::make_move_iterator(outgoing.end()));
+  outgoing.erase(held, outgoing.end());
+  absl::Status status = SendAll(outgoing);
+  if (status.ok()) status = SendAll(doubtful);
+  if (!status.ok()) return status;
+  return progress_;
+}
+
+std::deque<RowSender::Outgoing> RowSender::TasksOf(std::vector<OutboxRow> rows) {
+  std::deque<Outgoing> outgoing;
+  std::optional<std::string> waiting_queue;
+  for (OutboxRow& row : rows) {
+    if (row.queue == waiting_queue) continue;
+    if (row.is_locked) {
+      waiting_queue = row.queue;
+      HoldQueue(row, absl::FailedPreconditionError("another transaction has locked one of them"));
+    } else if (absl::StatusOr<v1::NewTask> task = TaskOfRow(row); task.ok()) {
+      outgoing.push_back({std::move(row), *std::move(task)});
+    } else {
+      EndRow(row, task.status());
+    }
+  }
+  return outgoing;
+}
+
+// A batch that fails as a whole is halved until it has one queue, and for a bad task until that is alone.
+absl::Status RowSender::SendAll(std::deque<Outgoing>& outgoing) {
+  int calls = 0;
+  const absl::Time end = SinceBoot() + kRoundSearchTime;
+  for (size_t size = kRoundRowsMax; !outgoing.empty() && !stop_.HasBeenNotified();) {
+    if (absl::Status locked = table_.KeepLock(); !locked.ok()) return locked;
+    size = std::min(size, outgoing.size());
+    absl::StatusOr<std::vector<absl::Status>> results = SendBatch(outgoing, size);
+    ++calls;
+    const absl::Status whole = results.status();
+    const bool reached = Reached(whole);
+    if (reached) fila_problems_.Recover("Fila answers again");
+    if (!reached) size = outgoing.size();
+    const bool about_cluster =
+        !reached || (absl::IsResourceExhausted(whole) && client::ReasonOf(whole) != "QUEUE_FULL");
+    const bool one_queue = outgoing[0].row.queue == outgoing[size - 1].row.queue;
+    if (!whole.ok() && !about_cluster && size > 1 && (!one_queue || IsForGood(whole))) {
+      size = one_queue ? size / 2 : FirstQueues(outgoing, size);
+      continue;
+    }
+    last_queue_ = outgoing[size - 1].row.queue;
+    TakeResults(outgoing, size, results);
+    const bool was_bad = !fates_.empty() && fates_.back().kind == RowFate::Kind::kRefused;  // they often come in runs
+    if (size > 1 || !was_bad) size *= 2;
+    if (outgoing.empty() || (calls < kRoundCallsMax && (!was_bad || SinceBoot() < end))) continue;
+    progress_.cut_short_after = last_queue_;
+    break;
+  }
+  return absl::OkStatus();
+}
+
+size_t RowSender::FirstQueues(const std::deque<Outgoing>& outgoing, size_t size) {
+  std::vector<size_t> starts;
+  for (size_t i = 1; i < size; ++i) {
+    if (outgoing[i].row.queue != outgoing[i - 1].row.queue) starts.push_back(i);
+  }
+  return starts[(starts.size() - 1) / 2];
+}
+
+absl::StatusOr<std::vector<absl::Status>> RowSender::SendBatch(const std::deque<Outgoing>& outgoing, size_t size) {
+  const absl::Time now = table_.Now();
+  v1::EnqueueBatchRequest request;
+  std::vector<std::pair<absl::Time, absl::Time>> delayed;  // when each is due, and what Fila is asked for
+  for (size_t i = 0; i < size; ++i) {
+    const OutboxRow& row = outgoing[i].row;
+    v1::NewTask& task = *request.add_tasks() = outgoing[i].task;
+    task.set_queue(row.queue);
+    const absl::Time created = std::min(row.created, now);
+    const absl::Duration delay = FromProto(task.delay());
+    if (delay > absl::ZeroDuration()) {
+      absl::Duration shift = due_order_.TimeFor(created + delay) - (created + delay);
+      if (task.group().empty()) shift = std::min(shift, kUngroupedShiftMax);
+      *task.mutable_delay() = ToProto(std::min(delay + shift, kScheduleMax));
+      if (created + delay + shift > now) delayed.emplace_back(created + delay, created + delay + shift);
+    }
+    CountFromInsert(now - created, task);
+  }
+  auto results = sender_.Send(std::move(request));
+  const absl::Duration late = table_.Now() - now + table_.clock_lag();
+  if (!results.ok()) return results;
+  for (const auto& [due, asked] : delayed) due_order_.Add(due, asked + late);
+  return results;
+}
+
+bool RowSender::Reached(const absl::Status& status) {
+  if (!IsClusterOutage(status)) return true;
+  const char* const kind = absl::IsUnauthenticated(status) ? "unauthenticated" : "unavailable";
+  fila_problems_.Report(kind, absl::StrCat("waiting for Fila: ", status.message()));
+  return false;
+}
+
+void RowSender::TakeResults(std::deque<Outgoing>& outgoing, size_t size,
+                            const absl::StatusOr<std::vector<absl::Status>>& results) {
+  std::optional<std::string> waiting_queue;
+  for (size_t i = 0; i < size; ++i, outgoing.pop_front()) {
+    const OutboxRow& row = outgoing.front().row;
+    const absl::Status& result = results.ok() ? (*results)[i] : results.status();
+    if (result.ok() || IsForGood(result)) {
+      EndRow(row, result);
+    } else if (row.queue != waiting_queue) {
+      waiting_queue = row.queue;
+      HoldQueue(row, result);
+    }
+  }
+  while (!outgoing.empty() && outgoing.front().row.queue == waiting_queue) outgoing.pop_front();
+}
+
+void RowSender::EndRow(const OutboxRow& row, const absl::Status& result) {
+  if (holds_.Ease(row.queue)) progress_.eased_hold = true;
+  if (result.ok()) return fates_.push_back({.key = row.key});
+  fates_.push_back({.key = row.key, .kind = RowFate::Kind::kRefused, .why = WhyNotRelayed(result)});
+  const std::string queue(CutText(row.queue, 80));
+  row_problems_.Report("refused " + queue, absl::StrCat("refused row ", row.key.id, " for queue ", queue, ": ",
+                                                        fates_.back().why, "; fila outbox status lists all"));
+}
+
+void RowSender::HoldQueue(const OutboxRow& row, const absl::Status& refusal) {
+  holds_.Hold(row.queue, SinceBoot());
+  const std::string why = WhyNotRelayed(refusal);
+  if (why != row.waits_for && !row.is_locked)
+    fates_.push_back({.key = row.key, .kind = RowFate::Kind::kWaits, .why = why});
+  if (IsClusterOutage(refusal)) return;
+  row_problems_.Report(absl::StrCat(client::ReasonOf(refusal), " ", row.queue),
+                       absl::StrCat("the rows for queue ", row.queue, " wait: ", why));
+}
+
+}  // namespace fila::cli

@@ -1,0 +1,76 @@
+// Sends the rows of one round to Fila, and decides what becomes of each: it is relayed, refused, or waits. No row passes
+// a waiting one of its queue. Not thread-safe.
+#ifndef FILA_CLIENT_CLI_OUTBOX_ROW_SENDER_H_
+#define FILA_CLIENT_CLI_OUTBOX_ROW_SENDER_H_
+
+#include <cstddef>
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/synchronization/notification.h"
+#include "client/cli/base/command.h"
+#include "client/cli/outbox/batch_sender.h"
+#include "client/cli/outbox/outbox_table.h"
+#include "client/cli/outbox/problem_log.h"
+#include "client/cli/outbox/queue_holds.h"
+#include "client/cli/queues/due_order.h"
+
+namespace fila::cli {
+
+class RowSender {
+ public:
+  struct Progress {
+    std::optional<std::string> cut_short_after;  // the last queue that had its turn, if the round took too long
+    bool eased_hold = false;                     // a held queue took rows, so it may have more
+  };
+
+  // Appends to `fates`, also in a round that fails.
+  RowSender(const Common& common, OutboxTable& table, QueueHolds& holds, std::vector<RowFate>& fates,
+            const absl::Notification& stop);
+
+  // The table must be locked, and the rows of a queue must be neighbours. Fails only if the lock is lost.
+  absl::StatusOr<Progress> Send(std::vector<OutboxRow> rows);
+
+  // Whether the last call did not reach Fila.
+  bool cut_off() const { return fila_problems_.any(); }
+  // Whether Fila answers now. Sends no row.
+  bool Probe() { return Reached(sender_.Probe(last_queue_)); }
+
+ private:
+  struct Outgoing {
+    OutboxRow row;
+    v1::NewTask task;
+  };
+
+  std::deque<Outgoing> TasksOf(std::vector<OutboxRow> rows);
+  absl::Status SendAll(std::deque<Outgoing>& outgoing);
+  // How many of the first `size` rows belong to the first half of their queues.
+  static size_t FirstQueues(const std::deque<Outgoing>& outgoing, size_t size);
+  // Sends the first `size` in one call.
+  absl::StatusOr<std::vector<absl::Status>> SendBatch(const std::deque<Outgoing>& outgoing, size_t size);
+  // Removes the first `size`, and the later rows of a queue that now waits.
+  void TakeResults(std::deque<Outgoing>& outgoing, size_t size,
+                   const absl::StatusOr<std::vector<absl::Status>>& results);
+  bool Reached(const absl::Status& status);
+  // `result` is OK, or a refusal for good.
+  void EndRow(const OutboxRow& row, const absl::Status& result);
+  void HoldQueue(const OutboxRow& row, const absl::Status& refusal);
+
+  OutboxTable& table_;
+  QueueHolds& holds_;
+  std::vector<RowFate>& fates_;
+  const absl::Notification& stop_;
+  BatchSender sender_;
+  ProblemLog fila_problems_;
+  ProblemLog row_problems_;
+  Progress progress_;       // of this round
+  std::string last_queue_;  // that was sent a task
+  DueOrder due_order_;      // by the database's clock
+};
+
+}  // namespace fila::cli
+
+#endif  // FILA_CLIENT_CLI_OUTBOX_ROW_SENDER_H_
