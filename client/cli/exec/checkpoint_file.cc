@@ -3,12 +3,11 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include <algorithm>
-#include <array>
 #include <chrono>
 #include <system_error>
 #include <utility>
 
+#include "client/cli/exec/start_of_file.h"
 #include "fila/types.h"
 
 namespace fila::cli {
@@ -23,10 +22,7 @@ int FileWith(const std::string& content) {
 }
 
 // One byte more than is allowed, so that a longer checkpoint is refused.
-std::string CheckpointIn(int file) {
-  std::array<char, client::kCheckpointBytesMax + 1> bytes;
-  return {bytes.data(), static_cast<size_t>(std::max<ssize_t>(pread(file, bytes.data(), bytes.size(), 0), 0))};
-}
+std::string CheckpointIn(int file) { return StartOfFile<client::kCheckpointBytesMax + 1>(file); }
 
 }  // namespace
 

@@ -17,6 +17,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/exec/command_guard.h"
+#include "client/cli/exec/start_of_file.h"
 #include "common/text/cut_text.h"
 
 extern char** environ;
@@ -72,11 +73,6 @@ struct Pipes {
   ~Pipes() { Pipe::Close(&snooze); }
   bool valid() const { return input.valid() && output.valid() && errors.valid() && reports.valid() && snooze >= 0; }
 };
-
-std::string StartOfFile(int file) {
-  std::array<char, kReportBytes> bytes{};
-  return {bytes.data(), static_cast<size_t>(std::max<ssize_t>(pread(file, bytes.data(), bytes.size(), 0), 0))};
-}
 
 // Writes everything, or returns false.
 bool WriteAll(int to, std::string_view text) {
@@ -300,7 +296,7 @@ CommandEnd Shell::Run(std::string_view input, const Variables& variables, const 
     return {.problem = "",
             .output = std::move(relay.kept()),
             .output_lost = relay.output_lost(),
-            .snooze = StartOfFile(pipes.snooze)};
+            .snooze = StartOfFile<kReportBytes>(pipes.snooze)};
   }
   const auto [errors, stack_trace] = WhatWentWrong(relay.errors(), kReasonBytes);
   return {.problem = absl::StrCat(exited ? "exited with " : "was killed by signal ", number, errors.empty() ? "" : ": ",
