@@ -1,7 +1,6 @@
 """Stands in for the servers of docs/operate/servers.md: each has a settings file, a data directory and a service."""
 
 import re
-import shutil
 from collections.abc import Iterable
 
 from harness import TOP
@@ -60,8 +59,6 @@ class Servers(Cluster):
                     self.stop(node)
                 self.start(node)
                 self.view(node)  # systemctl returns once the node takes calls
-            case ["sudo", "rm", "-r", "/var/lib/fila"]:
-                shutil.rmtree(self.folder / str(node))
             case ["sudo", "install", "-o", "fila", *words, "/etc/fila/"]:
                 self.shell(f"install -D -t etc-{node} {' '.join(words)}")
             case ["export", assignment]:
