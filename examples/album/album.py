@@ -12,7 +12,6 @@ from email.message import EmailMessage
 from pathlib import Path
 
 import fila
-from fila.v1 import admin_pb2
 
 PHOTOS, SIDE, STEP = 200, 128, 8  # a thumbnail has every 8th pixel of every 8th row
 
@@ -32,8 +31,7 @@ def shrink(photo: bytes) -> bytes:
 
 def order(client: fila.Client, folder: Path, customer: str) -> str:
     """Returns the name of the set. After a crash, call it again: within 10 minutes, no task is added twice."""
-    settings = admin_pb2.QueueSettings(max_leased_per_group=4)  # so one customer can't take all workers
-    client.call(admin_pb2.CreateQueueRequest(queue="thumbnails", settings=settings))
+    client.configure_queue("thumbnails", max_leased_per_group=4)  # so one customer can't take all workers
     album = f"album-{hashlib.sha256(bytes(folder)).hexdigest()[:16]}"
     client.open_set(album, "zips", {"folder": folder, "customer": customer})
     tasks = [fila.NewTask(str(photo), id=f"{album}/{photo.name}", group=customer) for photo in folder.glob("*.pgm")]
