@@ -18,6 +18,23 @@ def client_of(cluster, *flags):
     return [FILA, "--server", cluster.servers, *flags]
 
 
+def found_in_the_manual(pattern):
+    return {found for page in (TOP / "docs").rglob("*.md") for found in re.findall(pattern, page.read_text())}
+
+
+class Pages(unittest.TestCase):
+    def test_all_keep_a_nodes_data_in_the_same_way(self):
+        self.assertEqual(found_in_the_manual(r"\b(?:rm|mv) [^`\n]*/var/lib/fila[^`\n]*"),
+                         {"mv -T --backup=numbered /var/lib/fila /var/lib/fila.old"})
+
+    def test_every_servers_certificate_names_the_balancer(self):
+        self.assertEqual(found_in_the_manual(r"node pki \S+ 10\.0\.0\.[$\w]+([,.\d]*)"), {",10.0.0.10"})
+
+    def test_systemd_signals_only_the_worker_itself(self):
+        units = found_in_the_manual(r"\[Service\]\n[^`]*")
+        self.assertEqual({"KillMode=mixed" in unit.splitlines() for unit in units}, {True})
+
+
 class Procedures(unittest.TestCase):
     def test_the_log_says_who_purged_a_queue(self):
         cluster = self.enterContext(Cluster((1,)).guard("of-dana", caller("dana", "of-dana", admin=["*"])))
