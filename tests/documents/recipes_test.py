@@ -45,11 +45,11 @@ def once(task):
 client.run(once)
 """
 BATCHES = """
-import sys, fila, visits
+import os, sys, fila, visits
 from batches import Batches
 
 def store(tasks):
-    print(len(tasks), flush=True)
+    os.write(1, b"%d\\n" % len(tasks))  # in one piece, because two batches can run at once
     if any(task.payload == b"/flaky" and task.attempt == 1 for task in tasks):
         raise OSError("the database is down")
     return visits.store(tasks)
