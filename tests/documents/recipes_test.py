@@ -166,7 +166,7 @@ class Relay(Case):
         sizes = {"first": 60_000, "large": 60_000, "small": 1, "last": 1}
         self.write((name, "x" * size) for name, size in sizes.items())
         said = self.start("outbox.py", "points").stdout
-        self.assertIn("full", next(line for line in said if not line.startswith("waiting for")))  # it has given up once
+        wait_until("the relay gives up on the full queue", lambda: re.match("gave up.*full", said.readline()))
         self.assertEqual([(row[2], row[-1]) for row in self.rows("outbox")], [(name, None) for name in list(sizes)[1:]])
         taken = []
         wait_until("all are delivered", lambda: taken.extend(self.take()) or len(taken) == len(sizes))
