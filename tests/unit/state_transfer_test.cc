@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <condition_variable>
 #include <filesystem>
@@ -22,6 +23,7 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "client/cli/base/command.h"
+#include "fila/peer/v1/state.grpc.pb.h"
 #include "server/node/clock.h"
 #include "server/node/storage.h"
 #include "server/transport/server_settings.h"
@@ -53,10 +55,11 @@ class GivingServer {
     server_->Stop();
     grpc_->Shutdown(std::chrono::system_clock::now());
   }
+  std::string Address() const { return "127.0.0.1:" + std::to_string(port_); }
   std::unique_ptr<transport::StateClient> Client() const {
     transport::MeshOptions options;
     options.self = NodeId{1};
-    options.peers.Set({{kGiver, "127.0.0.1:" + std::to_string(port_)}});
+    options.peers.Set({{kGiver, Address()}});
     return transport::StateClient::Make(options);
   }
 
@@ -206,18 +209,29 @@ class EndlessGiver final : public transport::StateGiver {
   std::atomic<bool> ended{false};  // the newest copy
 };
 
+// The giver may be ahead by the receiver's flow-control window. gRPC enlarges that by the speed that it measures, so
+// this receiver has a fixed one. The next test shows that the real receiver also holds the giver up.
 TEST_F(StateTransferTest, TheGiverWaitsForASlowReceiver) {
   EndlessGiver giver;
   GivingServer server(&giver);
-  const auto client = server.Client();
-  int taken = 0;
-  const absl::Status ended = client->Copy(kGiver, kCluster, [&](const peer::v1::CopyStateResponse&) {
-    // Give the giver time to send more than it should.
-    while (taken == 0 && giver.parts < 3) std::this_thread::yield();
-    EXPECT_LT(giver.parts - taken, 64) << "of 256 KiB each";
-    return ++taken < 200 ? absl::OkStatus() : absl::OutOfRangeError("enough");
-  });
-  EXPECT_EQ(ended.code(), absl::StatusCode::kOutOfRange);
+  grpc::ChannelArguments arguments;
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+  arguments.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, 1 << 20);
+  const auto stub = peer::v1::StateService::NewStub(
+      grpc::CreateCustomChannel(server.Address(), grpc::InsecureChannelCredentials(), arguments));
+  peer::v1::CopyStateRequest request;
+  request.set_cluster_id(kCluster);
+  request.set_target_id(ToInt(kGiver));
+  grpc::ClientContext context;
+  const auto reader = stub->CopyState(&context, request);
+  peer::v1::CopyStateResponse part;
+  int taken = 0, ahead = 0;
+  for (; taken < 200 && reader->Read(&part); ++taken) ahead = std::max(ahead, giver.parts - taken);
+  context.TryCancel();
+  EXPECT_EQ(reader->Finish().error_code(), grpc::StatusCode::CANCELLED);
+  EXPECT_EQ(taken, 200);
+  EXPECT_LT(ahead, 16) << "parts of 256 KiB";
 }
 
 TEST_F(StateTransferTest, AReceiverThatTakesNothingLosesItsCopy) {
