@@ -14,6 +14,7 @@
 #include "server/queue/rows/lookup.h"
 #include "server/queue/views/holds.h"
 #include "server/replica/options.h"
+#include "server/requests/limits.h"
 #include "server/schedules/ticks.h"
 #include "server/store/overlay_table.h"
 #include "tests/bounded/command_maker.h"
@@ -33,6 +34,8 @@ constexpr uint64_t kViewChanceRows = 10'000;
 // Ending the order of groups scans their names. A drained state has 100 left, far apart, and the first scan passes
 // about 128 deleted rows beside each. The small state has too few deleted rows for that.
 constexpr uint64_t kScatteredGroupsRows = uint64_t{100} * 128;
+// A step of a sweep reads 250 tasks twice, with their checkpoints. The small state is done with those steps sooner.
+constexpr uint64_t kSweptCheckpointsBytes = uint64_t{250} * 2 * api::kCheckpointBytesMax;
 
 uint32_t Seed() {
   return ::testing::GTEST_FLAG(shuffle) ? static_cast<uint32_t>(::testing::UnitTest::GetInstance()->random_seed()) : 0;
@@ -212,6 +215,7 @@ class WorkIsBounded : public ::testing::TestWithParam<std::string> {};
 TEST_P(WorkIsBounded, AndDoesNotGrowWithTheState) {
   State small(GetParam(), kSmall);
   State large(GetParam(), LargeSize());
+  const uint64_t chance_bytes = kChance.bytes + (GetParam() == "ManyLargeCheckpoints" ? kSweptCheckpointsBytes : 0);
   const google::protobuf::Descriptor* settings = storage::v1::QueueSettings::descriptor();
   for (int i = 0; i < settings->field_count(); ++i) {
     if (!IsWorthChanging(GetParam(), NameOf(settings->field(i)))) continue;
@@ -222,7 +226,7 @@ TEST_P(WorkIsBounded, AndDoesNotGrowWithTheState) {
       const bool ends_order = name == "the change back" && NameOf(settings->field(i)) == "ordered_groups";
       if (ends_order && GetParam() == "ManyGroupsNearlyDrained") chance = kScatteredGroupsRows;
       EXPECT_LE(work.rows, 2 * before.at(name).rows + chance) << name;
-      EXPECT_LE(work.bytes, 2 * before.at(name).bytes + kChance.bytes) << name;
+      EXPECT_LE(work.bytes, 2 * before.at(name).bytes + chance_bytes) << name;
     }
   }
 }

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "server/queue/views/views.h"
 #include "server/store/overlay_table.h"
 #include "tests/bounded/commands.h"
 #include "tests/bounded/every_view.h"
@@ -163,6 +164,40 @@ TEST(ManyKeys, AreAllReplacedInFullEntries) {
   Serve(&state, state.size());
   // Each place was deleted twice. At the usual size, a view could pass them all and still keep its bound.
   EXPECT_LT(state.machine().costs().at("view of TASK_STATE_READY").rows, waiting / 2);
+}
+
+TEST(ManyLargeCheckpoints, AreExportedExpireAndAreRedriven) {
+  State state("ManyLargeCheckpoints", LargeSize());
+  const QueueRow before = QueueOf(&state);
+  storage::v1::TaskQuery query;
+  query.set_queue("q");
+  query.set_max_tasks(1000);
+  query.set_with_content(true);
+  uint64_t exported = 0;
+  do {
+    storage::v1::TaskPage page;
+    state.machine().View("export", [&](const Table& table) { page = ReadTasks(table, query).value(); });
+    exported += page.tasks_size();
+    query.set_from(page.next());
+  } while (query.from() != 0);
+  EXPECT_EQ(exported, before.tasks());
+
+  SCOPED_TRACE("when all leases and delays end");
+  state.machine().Pass(kHourUs);
+  ChangeTheWholeQueue(&state);
+  IdleUntil(&state, [&] { return QueueOf(&state).ready == before.tasks() - before.dead; });
+
+  SCOPED_TRACE("when all ttls end, and redrives begin meanwhile");
+  state.machine().Pass(kHourUs);
+  state.ForEach(static_cast<int>(before.dead / 1000), [](int part) {
+    Command command;
+    command.mutable_redrive()->set_queue("q");
+    command.mutable_redrive()->set_max_tasks(1000);
+    for (int i = 0; i < 1000; ++i) command.mutable_redrive()->add_task_ids(Numbered(1000 * part + i));
+    if (part % 2 == 0) command.mutable_redrive()->mutable_to()->set_queue("other");
+    return command;
+  });
+  IdleUntil(&state, [&] { return QueueOf(&state).dead == before.tasks() - before.dead; });
 }
 
 void AbandonOpenSets(State* state) {

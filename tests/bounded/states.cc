@@ -10,6 +10,8 @@
 #include "absl/strings/numbers.h"
 #include "common/text/names.h"
 #include "server/queue/rows/lookup.h"
+#include "server/queue/views/views.h"
+#include "server/requests/limits.h"
 #include "tests/bounded/commands.h"
 
 namespace fila::queue::testing {
@@ -32,6 +34,7 @@ class Builder {
             {"ManySuspects", &Builder::ManySuspects},
             {"ManyDeadLetters", &Builder::ManyDeadLetters},
             {"ManyKeptTasks", &Builder::ManyKeptTasks},
+            {"ManyLargeCheckpoints", &Builder::ManyLargeCheckpoints},
             {"ManyQueuesMostlyDeleted", &Builder::ManyQueuesMostlyDeleted},
             {"ManyTemporaryQueuesMostlyGone", &Builder::ManyTemporaryQueuesMostlyGone},
             {"ManySets", &Builder::ManySets},
@@ -151,6 +154,31 @@ class Builder {
       for (int i = 0; i < kAtOnce; ++i) erase.mutable_erase()->add_tasks(first + i);
       Run({erase});
     }
+  }
+  // As many are dead, delayed, leased and ready. Even a small state has more of each than a command or a view takes.
+  void ManyLargeCheckpoints() {
+    const int each = (size_ / 4 / kAtOnce + 2) * kAtOnce;
+    Add(4 * each, [](int i, storage::v1::TaskToAdd* task) {
+      task->set_ttl_us(3 * kHourUs / 2);
+      if (i % 2 == 0) InItsOwnGroup(i, task);
+    });
+    const std::string checkpoint(api::kCheckpointBytesMax, 'x');
+    std::vector<Command> nacks;
+    for (int taken = 0; taken < 4 * each; taken += kAtOnce) {
+      Command nack = NackForAnHour(kAtOnce), save;
+      save.mutable_extend()->set_queue("q");
+      save.mutable_extend()->set_lease_duration_us(kHourUs);
+      for (storage::v1::Lease lease : nack.nack().leases()) {
+        lease.set_checkpoint(checkpoint);
+        *save.mutable_extend()->add_leases() = std::move(lease);
+      }
+      Run({save});
+      nack.mutable_nack()->set_reject(taken < each);
+      if (taken >= 2 * each) nack.mutable_nack()->clear_delay_us();
+      if (taken < 3 * each) nacks.push_back(nack);
+    }
+    for (const Command& nack : nacks) Run({nack});
+    EXPECT_EQ(ReadTask(state_->table(), "q", Numbered(0))->tasks(0).checkpoint(), checkpoint);
   }
   // Even a small state must have queues left to sweep when a test ends.
   void ManyQueuesMostlyDeleted() {
