@@ -87,6 +87,7 @@ TEST_F(TaskCheckpointTest, NumbersOrderTheCallsOfOneLease) {
   EXPECT_EQ(save(first, "", 6), "");
   EXPECT_EQ(save(first, "new", 5), "");
   EXPECT_EQ(save(first, "without a number", 0), "without a number");
+  EXPECT_EQ(save(first, "new", 5), "without a number");
   Run({Nack("a", first.token())});
   EXPECT_EQ(save(TakeOne(), "of the next lease", 1), "of the next lease");
 }

@@ -71,7 +71,14 @@ async function aFailureReachesTheTestAndItsTaskWaits() {
 async function aCheckpointReachesTheNextRun() {
   await node.clear();
   const receipt = await mail.enqueue(0);
-  const resumes = worker(mail, (task) => task.checkpoint ?? task.saveCheckpoint({page: 7}).then(() => Promise.reject(new Snooze(0))));
+  const resumes = worker(mail, async (task) => {
+    if (task.checkpoint) return task.checkpoint;
+    await task.saveCheckpoint({page: 5});
+    task.saveCheckpoint({page: 6});
+    await null;  // so that the last one has to wait for a call
+    task.saveCheckpoint({page: 7});
+    throw new Snooze(0);
+  });
   await assert.rejects(node.runTasks(resumes), Snooze);
   await node.runTasks(resumes, {delayed: true});
   assert.deepEqual(await mail.wait(receipt), {page: 7});
