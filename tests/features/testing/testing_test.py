@@ -242,6 +242,7 @@ def all_tests() -> Iterator[tuple[str, Callable[[], None]]]:
 
 
 if __name__ == "__main__":
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # after a shell's &, the programs would ignore it
     with WORK, contextlib.ExitStack() as cleanups:
         cleanups.callback(lambda: image.cache_info().currsize and IMAGES.remove())
         sys.exit(run(dict(all_tests()), jobs=3))
