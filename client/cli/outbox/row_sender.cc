@@ -90,9 +90,9 @@ absl::Status RowSender::SendAll(std::deque<Outgoing>& outgoing) {
   for (size_t size = kRoundRowsMax; !outgoing.empty() && !stop_.HasBeenNotified();) {
     if (absl::Status locked = table_.KeepLock(); !locked.ok()) return locked;
     size = std::min(size, outgoing.size());
-    absl::StatusOr<std::vector<absl::Status>> results = SendBatch(outgoing, size);
+    const absl::StatusOr<std::vector<absl::Status>> results = SendBatch(outgoing, size);
     ++calls;
-    const absl::Status whole = results.status();
+    const absl::Status& whole = results.status();
     const bool reached = Reached(whole);
     if (reached) fila_problems_.Recover("Fila answers again");
     if (!reached) size = outgoing.size();
