@@ -108,6 +108,16 @@ TEST_F(TaskLimitTest, ARefusalSaysIfTheTaskCanNeverFit) {
   EXPECT_EQ(exceeded(large), 0U) << "a paused queue gives that as its reason";
 }
 
+TEST_F(TaskLimitTest, ATaskThatCanNeverFitIsTheOnlyOneOfItsBatchThatCountsAsRefused) {
+  Run({Sized("a", 1)});
+  Configure([](QueueSettings* settings) { settings->set_max_bytes(100); });
+  Command batch = Sized("large", 101);
+  batch.mutable_enqueue()->set_atomic(true);
+  *batch.mutable_enqueue()->add_tasks() = Task("small");
+  EXPECT_THAT(Exceptions(RunOne(batch)), ElementsAre(kFull, storage::v1::ENQUEUE_EXCEPTION_KIND_ABORTED));
+  EXPECT_EQ(machine_->TakeHints().counts.refused, 1U);
+}
+
 TEST_F(TaskLimitTest, DeadLettersCountUntilTheyAreGone) {
   Run({Enqueue({"a"})});
   Configure([](QueueSettings* settings) {

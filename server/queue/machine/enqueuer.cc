@@ -122,10 +122,14 @@ bool Enqueuer::RefuseAll(CachedQueue* queue, const EnqueueView& command, Load* l
     } else if (WantsSet(task, entry_.version) && !FindSetToJoin(task.set, command.call, &set)) {
       refused[i] = storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN;
     } else if (queue != nullptr) {
-      AddLoad(*queue, task, ContentBytes(TraceOf(task, entry_.version), HeadersOf(command, task), task.payload), load);
+      const uint64_t bytes = ContentBytes(TraceOf(task, entry_.version), HeadersOf(command, task), task.payload);
+      const int64_t bytes_before = load->bytes;
+      AddLoad(*queue, task, bytes, load);
       if (const auto why = WhyRefused(queue, command, task, *load)) {
         refused[i] = *why;
         full = full || *why == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL;
+        // Otherwise all later tasks would count as refused too, and an almost empty queue would be reported as full.
+        if (IsOversized(*queue, bytes)) load->bytes = bytes_before;
       } else {
         welcome.push_back(task.task_id);
       }
@@ -150,12 +154,16 @@ bool Enqueuer::RefuseAll(CachedQueue* queue, const EnqueueView& command, Load* l
 void Enqueuer::AddRefusal(const CachedQueue* queue, const EnqueueView& command, uint32_t position,
                           EnqueueExceptionKind why, EnqueueOutcome* outcome) const {
   AddException(outcome, position, why, nullptr);
-  if (why != storage::v1::ENQUEUE_EXCEPTION_KIND_FULL || entry_.version < kApplyVersionOfOversizedTasks) return;
+  if (why != storage::v1::ENQUEUE_EXCEPTION_KIND_FULL) return;
   const TaskToAddView& task = command.tasks[position];
-  const uint64_t limit = queue->settings.max_bytes();
-  if (ContentBytes(TraceOf(task, entry_.version), HeadersOf(command, task), task.payload) > limit) {
-    outcome->mutable_exceptions()->rbegin()->set_exceeded_max_bytes(limit);  // 0 if there is no limit
+  if (IsOversized(*queue, ContentBytes(TraceOf(task, entry_.version), HeadersOf(command, task), task.payload))) {
+    outcome->mutable_exceptions()->rbegin()->set_exceeded_max_bytes(queue->settings.max_bytes());
   }
+}
+
+bool Enqueuer::IsOversized(const CachedQueue& queue, uint64_t bytes) const {
+  const uint64_t limit = queue.settings.max_bytes();
+  return entry_.version >= kApplyVersionOfOversizedTasks && limit != 0 && bytes > limit;
 }
 
 // The caller learns that its task was refused, so a late copy of the command must not add it when the queue takes tasks
