@@ -1,5 +1,5 @@
-// Sends the rows of one round to Fila, and decides what becomes of each: it is relayed, refused, or waits. No row passes
-// a waiting one of its queue. Not thread-safe.
+// Sends the rows of one round to Fila, and decides what becomes of each: it is relayed, refused, or waits. No row
+// passes a waiting one of its queue. Not thread-safe.
 #ifndef FILA_CLIENT_CLI_OUTBOX_ROW_SENDER_H_
 #define FILA_CLIENT_CLI_OUTBOX_ROW_SENDER_H_
 
