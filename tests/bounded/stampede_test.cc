@@ -166,6 +166,16 @@ TEST(ManyKeys, AreAllReplacedInFullEntries) {
   EXPECT_LT(state.machine().costs().at("view of TASK_STATE_READY").rows, waiting / 2);
 }
 
+// Every other part goes to another queue.
+Command RedriveOfAThousand(int part) {
+  Command command;
+  command.mutable_redrive()->set_queue("q");
+  command.mutable_redrive()->set_max_tasks(1000);
+  for (int i = 0; i < 1000; ++i) command.mutable_redrive()->add_task_ids(Numbered(1000 * part + i));
+  if (part % 2 == 0) command.mutable_redrive()->mutable_to()->set_queue("other");
+  return command;
+}
+
 TEST(ManyLargeCheckpoints, AreExportedExpireAndAreRedriven) {
   State state("ManyLargeCheckpoints", LargeSize());
   const QueueRow before = QueueOf(&state);
@@ -189,14 +199,7 @@ TEST(ManyLargeCheckpoints, AreExportedExpireAndAreRedriven) {
 
   SCOPED_TRACE("when all ttls end, and redrives begin meanwhile");
   state.machine().Pass(kHourUs);
-  state.ForEach(static_cast<int>(before.dead / 1000), [](int part) {
-    Command command;
-    command.mutable_redrive()->set_queue("q");
-    command.mutable_redrive()->set_max_tasks(1000);
-    for (int i = 0; i < 1000; ++i) command.mutable_redrive()->add_task_ids(Numbered(1000 * part + i));
-    if (part % 2 == 0) command.mutable_redrive()->mutable_to()->set_queue("other");
-    return command;
-  });
+  state.ForEach(static_cast<int>(before.dead / 1000), RedriveOfAThousand);
   IdleUntil(&state, [&] { return QueueOf(&state).dead == before.tasks() - before.dead; });
 }
 
@@ -227,14 +230,7 @@ TEST(NestedSets, AVeryLongChainIsAbandoned) {
 TEST(NestedSets, VeryManyDeadMembersRejoin) {
   State state("ManyNestedSetsWithDeadMembers", LargeSize());
   const auto dead = static_cast<int>(QueueOf(&state).dead);
-  state.ForEach(dead / 1000, [](int part) {
-    Command command;
-    command.mutable_redrive()->set_queue("q");
-    command.mutable_redrive()->set_max_tasks(1000);
-    for (int i = 0; i < 1000; ++i) command.mutable_redrive()->add_task_ids(Numbered(1000 * part + i));
-    if (part % 2 == 0) command.mutable_redrive()->mutable_to()->set_queue("other");
-    return command;
-  });
+  state.ForEach(dead / 1000, RedriveOfAThousand);
   for (const int i : {0, 1000, dead - 1}) {
     EXPECT_EQ(StateOfSet(state.table(), Numbered(i)).pending(), 2U) << "its member and its child";
     EXPECT_EQ(StateOfSet(state.table(), Numbered(i)).failed(), 0U);
