@@ -122,7 +122,7 @@ bool Enqueuer::RefuseAll(CachedQueue* queue, const EnqueueView& command, Load* l
     } else if (WantsSet(task, entry_.version) && !FindSetToJoin(task.set, command.call, &set)) {
       refused[i] = storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN;
     } else if (queue != nullptr) {
-      const uint64_t bytes = ContentBytes(TraceOf(task, entry_.version), HeadersOf(command, task), task.payload);
+      const uint64_t bytes = BytesOf(command, task);
       const int64_t bytes_before = load->bytes;
       AddLoad(*queue, task, bytes, load);
       if (const auto why = WhyRefused(queue, command, task, *load)) {
@@ -156,9 +156,13 @@ void Enqueuer::AddRefusal(const CachedQueue* queue, const EnqueueView& command, 
   AddException(outcome, position, why, nullptr);
   if (why != storage::v1::ENQUEUE_EXCEPTION_KIND_FULL) return;
   const TaskToAddView& task = command.tasks[position];
-  if (IsOversized(*queue, ContentBytes(TraceOf(task, entry_.version), HeadersOf(command, task), task.payload))) {
+  if (IsOversized(*queue, BytesOf(command, task))) {
     outcome->mutable_exceptions()->rbegin()->set_exceeded_max_bytes(queue->settings.max_bytes());
   }
+}
+
+uint64_t Enqueuer::BytesOf(const EnqueueView& command, const TaskToAddView& task) const {
+  return ContentBytes(TraceOf(task, entry_.version), HeadersOf(command, task), task.payload);
 }
 
 bool Enqueuer::IsOversized(const CachedQueue& queue, uint64_t bytes) const {
@@ -216,7 +220,7 @@ void Enqueuer::AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t 
   if (WantsSet(task, entry_.version) && !FindSetToJoin(task.set, command.call, &set.emplace())) {
     return AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN, nullptr);
   }
-  row.content_bytes = ContentBytes(TraceOf(task, entry_.version), HeadersOf(command, task), task.payload);
+  row.content_bytes = BytesOf(command, task);
   Load load;
   AddLoad(*queue, task, row.content_bytes, &load);
   if (const auto why = WhyRefused(queue, command, task, load))

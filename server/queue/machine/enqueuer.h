@@ -80,6 +80,8 @@ class Enqueuer {
   // Reports that the task at `position` was not added. `queue` can be null unless it is full.
   void AddRefusal(const CachedQueue* queue, const EnqueueView& command, uint32_t position,
                   storage::v1::EnqueueExceptionKind why, storage::v1::EnqueueOutcome* outcome) const;
+  // What the task counts towards its queue's max_bytes.
+  uint64_t BytesOf(const EnqueueView& command, const TaskToAddView& task) const;
   // Whether a task of this size would not even fit into the empty queue.
   bool IsOversized(const CachedQueue& queue, uint64_t bytes) const;
   // Why the queue does not take this new task, if so: it is paused or full, or has refused the task before, in a copy
