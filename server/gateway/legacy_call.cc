@@ -8,6 +8,7 @@
 #include "fila/v1/queue.pb.h"
 #include "server/requests/bounds.h"
 #include "server/requests/enqueue_plan.h"
+#include "server/requests/replies.h"
 #include "server/requests/validation.h"
 
 namespace fila::gateway {
@@ -15,11 +16,8 @@ namespace {
 
 Answer AnswerOfEnqueue(const NodeCall& call, const storage::v1::CommandResult& result, const Sender& sender) {
   if (!result.has_enqueue()) return api::Unreadable();
-  for (const storage::v1::EnqueueException& exception : result.enqueue().exceptions()) {
-    if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_CONFLICT) return api::TaskIdConflict(call.task_id);
-    if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED) return api::QueuePaused();
-    if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL) return api::QueueFull();
-  }
+  v1::Receipt receipt;
+  if (api::Refusal refusal = api::FillReceipt(result.enqueue(), call.task_id, &receipt)) return *std::move(refusal);
   return EnqueueAckLine(sender, call.task_id);
 }
 

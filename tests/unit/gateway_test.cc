@@ -343,6 +343,21 @@ TEST_F(GatewayTest, AFailedCallIsReportedOnItsOwnConnection) {
   EXPECT_FALSE(listener.Accept(kMoment).open());
 }
 
+TEST_F(GatewayTest, ATaskThatIsLargerThanItsQueueIsToldSo) {
+  Start();
+  LineSocket client = Connect();
+  client.SendLine(Enqueue());
+  ASSERT_TRUE(backend_.WaitForAsked(1));
+  CallOutcome refused = api::Enqueued(1);
+  storage::v1::EnqueueException* exception = refused.result.mutable_enqueue()->add_exceptions();
+  exception->set_kind(storage::v1::ENQUEUE_EXCEPTION_KIND_FULL);
+  exception->set_exceeded_max_bytes(10);
+  backend_.Answer(0, refused);
+  const Json error = ErrorOf(&client);
+  EXPECT_EQ(CodeOf(error), "RESOURCE_EXHAUSTED");
+  EXPECT_THAT(error.dump(), ::testing::HasSubstr("larger than the queue's max_bytes (10)"));
+}
+
 TEST_F(GatewayTest, AnIdThatIsTakenByAnotherPayloadIsAnError) {
   Start();
   LineSocket client = Connect();
