@@ -96,6 +96,24 @@ TEST_F(ShellTest, ACommandGetsItsInputAndVariables) {
   EXPECT_EQ(Run("exec 2>&-; [ $(wc -c) = 1048576 ]", std::string(1 << 20, 'x')), "");
 }
 
+TEST_F(ShellTest, AScriptCanUseItsOwnDescriptorsBesideItsFiles) {
+  std::string saved, reported;
+  Shell shell(
+      "exec 3>/dev/null 4>&3 5>&3 6>&3 7>&3 8>&3 9>&3; "
+      "for file in $FILA_CHECKPOINT $FILA_SNOOZE $FILA_PROGRESS; do printf 2 >$file; done; [ -s $FILA_STOPPING ]",
+      ShellOutput::kStdout, [](std::string_view) {});
+  shell.AnnounceStop();
+  CheckpointFile checkpoint("1", [&saved](std::string value) {
+    saved = std::move(value);
+    return absl::OkStatus();
+  });
+  const CommandEnd end = shell.Run(
+      "", {}, {}, [&reported](std::string_view line) { reported = line; }, &checkpoint);
+  EXPECT_TRUE(checkpoint.Finish().ok());
+  EXPECT_EQ(end.problem, "");
+  EXPECT_EQ(saved + end.snooze + reported, "222");
+}
+
 TEST_F(ShellTest, AFailureContainsTheLastLinesOfStderr) {
   EXPECT_EQ(Run("echo first >&2; echo 'disk is full' >&2; exit 3"), "exited with 3: first | disk is full");
   EXPECT_EQ(shown_, "first\ndisk is full\n");

@@ -1,20 +1,19 @@
 #include "client/cli/exec/checkpoint_file.h"
 
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include <chrono>
 #include <system_error>
 #include <utility>
 
-#include "client/cli/exec/start_of_file.h"
+#include "client/cli/exec/command_files.h"
 #include "fila/types.h"
 
 namespace fila::cli {
 namespace {
 
 int FileWith(const std::string& content) {
-  const int file = memfd_create("checkpoint", MFD_CLOEXEC);
+  const int file = NewCommandFile("checkpoint");
   if (file < 0 || content.empty() || pwrite(file, content.data(), content.size(), 0) == std::ssize(content))
     return file;
   close(file);

@@ -5,7 +5,6 @@
 #include <poll.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -16,8 +15,8 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "client/cli/exec/command_files.h"
 #include "client/cli/exec/command_guard.h"
-#include "client/cli/exec/start_of_file.h"
 #include "common/text/cut_text.h"
 
 extern char** environ;
@@ -68,8 +67,9 @@ struct Pipes {
   Pipe errors;   // its stderr
   Pipe reports;  // FILA_PROGRESS
   // FILA_SNOOZE. A file, because it is only read after the end.
-  int snooze = memfd_create("snooze", MFD_CLOEXEC);
+  int snooze = NewCommandFile("snooze");
 
+  Pipes() { reports.write_end = AboveScriptDescriptors(reports.write_end); }
   ~Pipes() { Pipe::Close(&snooze); }
   bool valid() const { return input.valid() && output.valid() && errors.valid() && reports.valid() && snooze >= 0; }
 };
@@ -246,7 +246,7 @@ Shell::Shell(std::string command, ShellOutput output, Show show, size_t kept_max
       output_(output),
       show_(std::move(show)),
       kept_max_(kept_max),
-      stopping_(memfd_create("stopping", MFD_CLOEXEC)) {}
+      stopping_(NewCommandFile("stopping")) {}
 
 Shell::~Shell() {
   if (stopping_ >= 0) close(stopping_);
