@@ -143,12 +143,26 @@ class Relay(Case):
         self.cluster.run_tasks(fila.worker("points")(lambda task: ids.append(task.id)))
         return ids
 
-    def test_moves_many_rows_in_one_call(self):
-        self.write((f"t{number}", "x") for number in range(600))
+    def check_calls(self, payload, sizes):
+        self.write((f"t{number}", payload) for number in range(sum(sizes)))
         self.finish("calls, send = [], client.enqueue_across\n"
                     "client.enqueue_across = lambda tasks, **how: calls.append(len(tasks)) or send(tasks, **how)\n"
-                    f"{RELAY * 2}assert calls == [500, 100], calls")
-        self.assertEqual(self.counts(), (0, 0, 600))
+                    f"{RELAY * len(sizes)}assert calls == {sizes}, calls")
+        self.assertEqual(self.counts(), (0, 0, sum(sizes)))
+
+    def test_moves_many_rows_in_one_call(self):
+        self.check_calls("x", [500, 100])
+
+    def test_moves_large_rows_in_smaller_batches(self):
+        self.check_calls("é" * 5_000, [300, 200])
+
+    def test_a_row_that_is_larger_than_its_queue_holds_up_nothing(self):
+        self.cluster.fila("queue", "update", "points", "--max-bytes", "1KiB")
+        self.write([("a", "1"), ("large", "x" * 5000), ("b", "2")])
+        self.finish("client = fila.Client(timeout=2)\n" + RELAY)
+        self.assertEqual(self.take(), ["a", "b"])
+        large, = self.rows("outbox")
+        self.assertIn("max_bytes", large[-1])
 
     def test_bad_rows_stay_with_their_errors_and_hold_up_nothing(self):
         self.write([("large", "x" * (2 << 20)), ("a", "1"), ("bad\nid", "2"), ("a", "other"), ("a", "1"), ("b", "3")])
