@@ -145,6 +145,7 @@ class Cluster:
         if os.getpid() != self._owner:  # a forked child is ending
             return
         atexit.unregister(self.close)
+        self._closed = True
         self.client.close()
         self._end_nodes()
         shutil.rmtree(self._folder, ignore_errors=True)
@@ -189,7 +190,9 @@ class Cluster:
 
     def _check_running(self) -> None:
         """Only spares a long wait. It is the cluster's id that keeps the client from a port's next owner."""
-        if os.getpid() == self._owner and all(process.poll() is not None for process in self._processes.values()):
+        codes = [process.poll() for process in list(self._processes.values())]
+        may_answer = None in codes if codes else not self._closed  # another thread may restart a killed node
+        if os.getpid() == self._owner and not may_answer:
             raise RuntimeError("no node of this test cluster runs")
 
     def _prepare(self, ports: Sequence[int], http_ports: Sequence[int], folder: Optional[str] = None) -> None:
@@ -197,6 +200,7 @@ class Cluster:
         self._http_ports = dict(zip(self._nodes, http_ports))
         self.client = _plain_client(self.servers, PATIENCE_SECONDS)
         self._folder = folder or ("" if self._image else tempfile.mkdtemp(prefix="fila-testing-"))
+        self._closed = False
         atexit.register(self.close)
 
     def _place(self, node: int) -> List[str]:

@@ -5,6 +5,7 @@ client/python/tests has more on run_tasks, kill and restart.
 
 import dataclasses
 import os
+import threading
 import time
 import unittest
 
@@ -30,9 +31,14 @@ with fila.testing.Cluster() as cluster, fila.testing.Cluster() as other:
     check.assertEqual([task.delay >= 24 * 3600 for task in cluster.enqueued("second")], [True])
     check.assertEqual(cluster.leader(), 1)
 
-    if "FILAD" not in os.environ:
+    if "FILAD" in os.environ:
+        other.kill(1)
+        threading.Timer(0.3, other.restart, [1]).start()
+        check.assertEqual(other.run_tasks(fila.worker("mail")(lambda _: None)), 1)  # it waits for the restart
+    else:
         for call, argument in (cluster.kill, 1), (cluster.restart, 1), (fila.testing.Cluster, 3):
             check.assertRaisesRegex(FileNotFoundError, "needs the program filad", call, argument)
+check.assertRaisesRegex(RuntimeError, "no node", cluster.clear)
 check.assertRaisesRegex(RuntimeError, "code 2.*no.such", fila.testing.Cluster, flags=["--no_such", "1"])
 check.assertRaisesRegex(ValueError, "not both", fila.testing.Cluster, filad="filad", image="fila")
 print("PASS")
