@@ -33,7 +33,8 @@ def enqueue(db: Any, queue: str, payload: object, *, hooks: Sequence[Hook] = (),
 
     The payload and the options are those of fila.NewTask, and the hooks those of fila.Client. A wrong argument raises
     TypeError or Invalid, and leaves the transaction as it was. If a node refuses the task later, for example for its
-    size, the row stays with the error."""
+    size, the row stays with the error. Close a set only after its rows have left the table, or it finishes without
+    them."""
     with _request(queue, NewTask(payload, **options), hooks) as request:
         outcome = _insert(db, _row_of(request))
         if inspect.isawaitable(outcome):
