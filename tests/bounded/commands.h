@@ -6,7 +6,7 @@
 #include <string>
 
 #include "server/queue/rows/lookup.h"
-#include "tests/unit/machine_helper.h"
+#include "tests/unit/server/queue/machine_helper.h"
 
 namespace fila::queue::testing {
 

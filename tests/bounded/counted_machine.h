@@ -10,8 +10,8 @@
 
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/meter.h"
-#include "tests/unit/disk_table.h"
-#include "tests/unit/machine_helper.h"
+#include "tests/unit/server/queue/disk_table.h"
+#include "tests/unit/server/queue/machine_helper.h"
 
 namespace fila::queue::testing {
 

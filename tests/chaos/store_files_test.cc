@@ -16,7 +16,7 @@
 #include "server/store/rocks_version.h"
 #include "server/store/store.h"
 #include "tests/chaos/disk_cluster.h"
-#include "tests/unit/machine_helper.h"
+#include "tests/unit/server/queue/machine_helper.h"
 
 namespace fila::chaos::store_files {
 namespace {

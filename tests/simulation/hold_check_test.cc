@@ -15,7 +15,7 @@
 #include "tests/simulation/random.h"
 #include "tests/simulation/seeds.h"
 #include "tests/simulation/violation.h"
-#include "tests/unit/machine_helper.h"
+#include "tests/unit/server/queue/machine_helper.h"
 
 namespace fila::sim {
 namespace {

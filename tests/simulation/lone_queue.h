@@ -7,7 +7,7 @@
 #include "server/queue/views/views.h"
 #include "tests/simulation/hold_check.h"
 #include "tests/simulation/queue_oracle.h"
-#include "tests/unit/machine_helper.h"
+#include "tests/unit/server/queue/machine_helper.h"
 
 namespace fila::sim {
 

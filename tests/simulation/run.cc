@@ -14,7 +14,7 @@
 #include "tests/simulation/restore.h"
 #include "tests/simulation/workload.h"
 #include "tests/simulation/world.h"
-#include "tests/unit/history_rows.h"
+#include "tests/unit/server/queue/history_rows.h"
 
 namespace fila::sim {
 namespace {

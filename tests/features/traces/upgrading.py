@@ -1,7 +1,7 @@
 """A proxy that makes a node refuse trace contexts, as it does while another node has version 0.2.0.
 
 It spoils each context, so that the real node refuses the right tasks, and then changes the reason in the answer.
-tests/unit/trace_context_test.cc checks that a node's own refusal looks like this.
+tests/unit/server/requests/trace_context_test.cc checks that a node's own refusal looks like this.
 """
 
 import concurrent.futures

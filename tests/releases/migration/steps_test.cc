@@ -22,7 +22,7 @@
 #include "server/store/format_version.h"
 #include "server/store/raw_store.h"
 #include "tests/releases/migration/old_data.h"
-#include "tests/unit/machine_helper.h"
+#include "tests/unit/server/queue/machine_helper.h"
 
 namespace fila::testing {
 namespace {
