@@ -13,6 +13,7 @@
 #include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/setting_notes.h"
 #include "client/cli/settings/cluster_settings.h"
+#include "client/cli/settings/read_ahead.h"
 #include "client/cli/settings/settings_file.h"
 #include "client/cli/settings/staying.h"
 #include "common/proto/proto_time.h"
@@ -78,6 +79,13 @@ void NoteQueueChange(const Common& common, Console& console, v1::UpdateQueueRequ
   NoteUpdate(client, console, request, before, after);
 }
 
+// Needs only the permission for this queue.
+absl::StatusOr<v1::GetQueueStatsResponse> ReadQueueStats(client::Client& client, const std::string& queue) {
+  v1::GetQueueStatsRequest request;
+  request.set_queue(queue);
+  return client.GetQueueStats(std::move(request));
+}
+
 class ChangeFinder {
  public:
   ChangeFinder(client::Client& client, const ApplySettings& settings)
@@ -90,10 +98,12 @@ class ChangeFinder {
       now_ = *std::move(all);
       for (const auto& [name, queue] : now_.queues) file.queues.try_emplace(name);
     }
+    ReadAhead stats(client_, &ReadQueueStats, file.queues);
+    ReadAhead groups(client_, &ReadOwnGroupSettings, file.queues);
     for (const auto& [name, queue] : file.queues) {
-      if (absl::Status status = prune_ ? absl::OkStatus() : ReadQueue(name); !status.ok()) return status;
+      if (absl::Status status = prune_ ? absl::OkStatus() : TakeQueue(name, stats.Next()); !status.ok()) return status;
       if (absl::Status status = FindOfQueue(name, queue); !status.ok()) return status;
-      if (absl::Status status = FindOfGroups(name, queue.groups); !status.ok()) return status;
+      if (absl::Status status = FindOfGroups(name, queue.groups, groups.Next()); !status.ok()) return status;
     }
     return FindOfSchedules(file);
   }
@@ -102,11 +112,7 @@ class ChangeFinder {
   const Staying& staying() const { return staying_; }
 
  private:
-  // Needs only the permission for this queue.
-  absl::Status ReadQueue(const std::string& name) {
-    v1::GetQueueStatsRequest request;
-    request.set_queue(name);
-    const auto stats = client_.GetQueueStats(std::move(request));
+  absl::Status TakeQueue(const std::string& name, const absl::StatusOr<v1::GetQueueStatsResponse>& stats) {
     if (!stats.ok()) return absl::IsNotFound(stats.status()) ? absl::OkStatus() : stats.status();
     if (!stats->settings().has_keep_done()) return NodeTooOldForFiles();
     if (!stats->temporary()) now_.queues[name] = {stats->settings(), stats->kept_bytes()};
@@ -194,8 +200,8 @@ class ChangeFinder {
     return absl::OkStatus();
   }
 
-  absl::Status FindOfGroups(const std::string& queue, std::map<std::string, FileTable<v1::GroupSettings>> groups) {
-    auto now = ReadOwnGroupSettings(client_, queue);
+  absl::Status FindOfGroups(const std::string& queue, std::map<std::string, FileTable<v1::GroupSettings>> groups,
+                            absl::StatusOr<std::map<std::string, v1::GroupSettings>> now) {
     if (!now.ok() && groups.empty() && !reset_) {
       staying_.Unchecked("groups", now.status());
       return absl::OkStatus();

@@ -5,6 +5,7 @@
 #include "client/cli/base/options.h"
 #include "client/cli/settings/cluster_settings.h"
 #include "client/cli/settings/keys.h"
+#include "client/cli/settings/read_ahead.h"
 
 namespace fila::cli {
 namespace {
@@ -21,9 +22,10 @@ absl::StatusOr<std::string> ExportedFile(client::Client& client) {
   std::string file = "# Queues, groups and schedules of Fila, for `fila apply`.\n";
   const auto queues = ReadAllQueues(client);
   if (!queues.ok()) return queues.status();
+  ReadAhead own_settings(client, &ReadOwnGroupSettings, queues->queues);
   for (const auto& [queue, now] : queues->queues) {
     AppendTable(TableOfQueue(queue), now.settings, &file);
-    const auto groups = ReadOwnGroupSettings(client, queue);
+    const auto groups = own_settings.Next();
     if (!groups.ok()) return groups.status();
     for (const auto& [group, own] : *groups) AppendTable(TableOfGroup(queue, group), own, &file);
   }
