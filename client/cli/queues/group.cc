@@ -1,6 +1,7 @@
 // `fila group`: shows the groups of a queue, and limits or pauses one of them.
 #include <algorithm>
 #include <ostream>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -12,6 +13,7 @@
 #include "client/cli/queues/queue_keys.h"
 #include "client/cli/queues/setting_notes.h"
 #include "client/cli/queues/task.h"
+#include "fila/pages.h"
 
 namespace fila::cli {
 namespace {
@@ -45,14 +47,31 @@ std::string HoldsOf(const v1::GroupSummary& group) {
   return group.waits_for().empty() ? "-" : absl::StrJoin(group.waits_for(), "; ", append);
 }
 
+// A limit of 0 means all. A node sorts at most one page of groups, so more are read by name, and sorted here.
+absl::StatusOr<v1::ListGroupsResponse> FullestGroups(client::Client& client, v1::ListGroupsRequest request,
+                                                     uint32_t limit) {
+  request.set_by_name(limit == 0 || limit > kPageSize);
+  request.set_max_groups(request.by_name() ? kPageSize : limit);
+  v1::ListGroupsResponse all;
+  for (const auto& page : client::Pages(client, &client::Client::ListGroups, std::move(request))) {
+    if (!page.ok()) return page.status();
+    all.MergeFrom(*page);
+  }
+  auto& groups = *all.mutable_groups();
+  all.set_total_groups(std::max(all.total_groups(), static_cast<uint64_t>(groups.size())));
+  std::stable_sort(groups.pointer_begin(), groups.pointer_end(),
+                   [](const v1::GroupSummary* a, const v1::GroupSummary* b) { return a->tasks() > b->tasks(); });
+  while (limit != 0 && std::cmp_greater(groups.size(), limit)) groups.RemoveLast();
+  return all;
+}
+
 int RunGroupList(const Common& common, const GroupArguments& arguments, Console& console) {
   client::Client client(OptionsOf(common));
   v1::ListGroupsRequest request;
   request.set_queue(arguments.queue);
-  request.set_max_groups(arguments.limit);
   request.set_group(arguments.group);
   request.set_only_restricted(arguments.restricted);
-  const auto listed = client.ListGroups(request);
+  const auto listed = FullestGroups(client, std::move(request), arguments.limit);
   if (!listed.ok()) return FailNamed(console, "group list", listed.status());
   std::vector<std::vector<std::string>> rows = {
       {"group", "tasks", "ready", "in progress", "own rate", "own max leased", "held by"}};
@@ -66,8 +85,9 @@ int RunGroupList(const Common& common, const GroupArguments& arguments, Console&
     console.out << (rows.size() == 1 ? std::string("no groups\n") : SparseTable(std::move(rows), 3));
   }
   console.out.flush();
-  if (listed->total_groups() > arguments.limit) {
-    console.err << "fila: these are the fullest of " << listed->total_groups() << " groups" << std::endl;
+  if (std::cmp_greater(listed->total_groups(), listed->groups_size())) {
+    console.err << "fila: these are the fullest of " << listed->total_groups() << " groups; --limit 0 shows all"
+                << std::endl;
   }
   return kExitDone;
 }
@@ -158,7 +178,7 @@ void DeclareGroup(Command fila) {
   list.Queue("--queue,queue", to.queue, "queue [default]");
   list.Text("--group,group", to.group, "only this group", NameProblem);
   list.Flag("--restricted", to.restricted, "only groups that are held, or have settings of their own");
-  list.Number("--limit", to.limit, "show at most this many [100]", 1, 1000);
+  list.Number("--limit", to.limit, "show at most this many; 0: all [100]", 0, kCountMax);
   const auto add = [&](const char* name, const char* help, Command::Runner<GroupArguments> run) {
     const Command command = group.Add(name, help, to, run);
     command.Queue("--queue,queue", to.queue, "the queue").Required();

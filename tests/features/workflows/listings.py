@@ -73,6 +73,11 @@ class Groups(Case):
         self.assertEqual([(group["group"], group["tasks"]) for group in listed["groups"]],
                          [("g3499", "3"), ("g1000", "2"), ("g0000", "1"), ("g0001", "1")])
         self.assertEqual(listed["total_groups"], "3500")
+        everyone = ["g3499", "g1000"] + [f"g{number:04}" for number in range(3499) if number != 1000]
+        for limit, shown in (4, 4), (1001, 1001), (3500, 3500), (0, 3500):
+            done = self.cluster.run("group", "list", "many", "--limit", str(limit))
+            self.assertEqual([row.split()[0] for row in done.stdout.splitlines()[1:]], everyone[:shown])
+            self.assertEqual("the fullest of 3500 groups; --limit 0" in done.stderr, shown < 3500, done.stderr)
 
     def test_bad_requests_say_what_is_wrong(self):
         with self.assertRaisesRegex(Refused, "QUEUE_NOT_FOUND"):
