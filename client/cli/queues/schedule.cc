@@ -9,6 +9,8 @@
 #include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/notes.h"
 #include "common/proto/proto_time.h"
+#include "common/time/local_zone.h"
+#include "common/time/time_text.h"
 #include "fila/pages.h"
 
 namespace fila::cli {
@@ -27,14 +29,23 @@ struct ScheduleSettings {
   bool replace = false;
 };
 
-std::string TimeOf(const google::protobuf::Timestamp& time) {
-  return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", FromProto(time), absl::UTCTimeZone());
+// In UTC, and then on the clocks of the schedule's zone, or else of the reader's, if those show another time.
+std::string TimeOf(const google::protobuf::Timestamp& tick, const v1::Schedule& schedule) {
+  const absl::Time time = FromProto(tick);
+  const std::string text = absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", time, absl::UTCTimeZone());
+  const auto also = [&](absl::TimeZone zone, const std::string& name) {
+    return absl::StrCat(text, " (", absl::FormatTime("%a %H:%M", time, zone), " ", name, ")");
+  };
+  const absl::TimeZone own = ParseTimeZone(schedule.time_zone()).value_or(absl::UTCTimeZone());
+  if (own.At(time).offset != 0) return also(own, schedule.time_zone());
+  const absl::TimeZone local = LocalZoneAt(time);
+  return local.At(time).offset == 0 ? text : also(local, "local time");
 }
 
 template <typename Response>
-std::string NextOf(const Response& response) {
+std::string NextOf(const Response& response, const v1::Schedule& schedule) {
   if (!response.has_next_time()) return "the schedule is paused\n";
-  return absl::StrCat("next task at ", TimeOf(response.next_time()), "\n");
+  return absl::StrCat("next task at ", TimeOf(response.next_time(), schedule), "\n");
 }
 
 std::string TimesOf(const v1::Schedule& schedule) {
@@ -55,7 +66,7 @@ std::vector<std::string> Row(const v1::ListedSchedule& listed) {
   return {schedule.name(),
           TimesOf(schedule),
           schedule.queue(),
-          listed.paused() ? "paused" : TimeOf(listed.next_time()),
+          listed.paused() ? "paused" : TimeOf(listed.next_time(), schedule),
           absl::StrCat(listed.tasks(), listed.skipped() == 0 ? "" : absl::StrCat(" (", listed.skipped(), " skipped)")),
           listed.problem().empty() ? "-" : listed.problem(),
           LastRunOf(listed)};
@@ -103,8 +114,9 @@ int RunScheduleCreate(const Common& common, const ScheduleSettings& settings, Co
   schedule->set_missed(missed);
   if (settings.overlap == "skip") schedule->set_overlap(v1::OVERLAP_SKIP);
   request.set_replace(settings.replace);
-  const int exit_code = Report<v1::CreateScheduleResponse>(
-      common, console, "schedule create", client.CreateSchedule(request), NextOf<v1::CreateScheduleResponse>);
+  const int exit_code =
+      Report<v1::CreateScheduleResponse>(common, console, "schedule create", client.CreateSchedule(request),
+                                         [&](const auto& created) { return NextOf(created, *schedule); });
   if (exit_code == kExitDone) NotePauses(common, console, *schedule);
   return exit_code;
 }
@@ -135,10 +147,12 @@ int RunSchedulePause(const Common& common, const ScheduleSettings& settings, Con
 
 int RunScheduleResume(const Common& common, const ScheduleSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
+  const auto resumed = client.ResumeSchedule(Named<v1::ResumeScheduleRequest>(settings));
+  const auto schedule = resumed.ok() ? ScheduleNamed(common, settings.name) : std::nullopt;
   const int exit_code = Report<v1::ResumeScheduleResponse>(
-      common, console, "schedule resume", client.ResumeSchedule(Named<v1::ResumeScheduleRequest>(settings)),
-      NextOf<v1::ResumeScheduleResponse>);
-  if (exit_code == kExitDone) NotePauses(common, console, ScheduleNamed(common, settings.name));
+      common, console, "schedule resume", resumed,
+      [&](const auto& done) { return NextOf(done, schedule.value_or(v1::Schedule())); });
+  NotePauses(common, console, schedule);
   return exit_code;
 }
 
