@@ -17,4 +17,4 @@ configure_file(embedded.cc.in embedded.cc @ONLY)
 
 fila_layer(NAME fila_web
   SOURCES assets.cc history.cc origin.cc ${CMAKE_CURRENT_BINARY_DIR}/embedded.cc ${PAGE_OBJECTS}
-  LINK fila_server_common fila_http absl::strings absl::time)
+  LINK fila_server_common fila_http absl::strings absl::time OpenSSL::Crypto)

@@ -32,6 +32,20 @@ def the_page_reloads_only_on_a_steady_network(page, _):
     assert page.browser.execute_script("return sessionStorage.fetches") == "9"
 
 
+def the_page_loads_again_if_one_of_its_files_was_lost(page, _):
+    page.browser.execute_cdp_cmd("Network.enable", {})
+    for lost in "*/dom.js", "*/overview.css":
+        page.browser.execute_cdp_cmd("Network.setBlockedURLs", {"urls": [lost]})
+        try:
+            page.open()
+            assert page.browser.execute_script("return sessionStorage['fila-failed-loads']") != "0"
+        finally:
+            page.browser.execute_cdp_cmd("Network.setBlockedURLs", {"urls": []})
+        wait_until("it has all files", lambda: page.browser.execute_script("return sessionStorage['fila-failed-loads']") == "0")
+        page.wait_for("Nodes", "h2")
+    page.browser.execute_cdp_cmd("Network.disable", {})
+
+
 def a_joining_node_shows_itself(page, _):
     with Cluster((1,)) as cluster:
         page = type(page)(page.browser, cluster)
@@ -64,4 +78,5 @@ def the_past_keeps_who_had_no_vote(page, _):
     assert found == ["4: -Infinity 30", "4: 50 Infinity", "5: -Infinity Infinity"], found
 
 
-TESTS = (a_joining_node_shows_itself, the_past_keeps_who_had_no_vote, the_page_reloads_only_on_a_steady_network)
+TESTS = (a_joining_node_shows_itself, the_past_keeps_who_had_no_vote, the_page_reloads_only_on_a_steady_network,
+         the_page_loads_again_if_one_of_its_files_was_lost)

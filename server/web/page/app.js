@@ -154,7 +154,7 @@ function onKey(event) {
 let reloading;
 
 // Chromium drops its requests when the machine's network changes, as it does for a while after a container starts. A
-// page that is loading then stays blank.
+// page that is loading then would need further tries.
 async function untilSteady() {
   for (let inARow = 0; inARow < STEADY_FETCHES;) {
     await new Promise((done) => setTimeout(done, STEADY_PAUSE_MILLISECONDS));
