@@ -93,8 +93,8 @@ std::optional<Finding> JudgeFailures(const QueueFacts& queue) {
 }
 
 Finding Lately(Trouble trouble, uint64_t tasks, const char* verb, absl::Duration since) {
-  return {trouble, tasks,
-          absl::StrCat("At least ", Counted(tasks, "task"), " ", verb, ", the last ", Lasting(since), " ago.")};
+  const std::string when = since < absl::Seconds(1) ? "just now" : Lasting(since) + " ago";
+  return {trouble, tasks, absl::StrCat("At least ", Counted(tasks, "task"), " ", verb, ", the last ", when, ".")};
 }
 
 // Batches and large tasks are refused before the limit is reached.

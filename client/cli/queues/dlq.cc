@@ -165,7 +165,7 @@ int RunDlqRedrive(const Common& common, const DlqSettings& settings, Console& co
   const absl::Status status =
       settings.tasks.task_ids.empty() ? RedriveFound(client, settings, &sum) : RedriveNamed(client, settings, &sum);
   if (!status.ok()) {
-    if (sum.redriven() > 0) console.err << "fila: dlq redrive: " << sum.redriven() << " tasks were redriven, then:\n";
+    if (sum.redriven() > 0) console.err << "fila: dlq redrive: redriven " << sum.redriven() << ", then:\n";
     return FailNamed(console, "dlq redrive", WithUpgradeHint(status, settings.tasks));
   }
   if (common.format == Format::kJson) {

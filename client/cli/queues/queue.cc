@@ -6,6 +6,7 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/table.h"
+#include "client/cli/queues/notes.h"
 #include "client/cli/queues/queue_keys.h"
 #include "client/cli/queues/task.h"
 #include "fila/pages.h"
@@ -93,10 +94,9 @@ int RunQueueStats(const Common& common, const std::string& queue, Console& conso
   if (common.format == Format::kJson) {
     console.out << Print(ToJson(*stats)) << std::endl;
   } else {
-    console.out << Table({Headings(), Row(*stats)}) << "with " << stats->bytes() << " bytes of payloads and headers\n"
+    console.out << Table({Headings(), Row(*stats)}) << "with " << NumberOf(stats->bytes(), "byte") << " of payloads and headers\n"
                 << (stats->kept() == 0 ? ""
-                                       : absl::StrCat("its history has ", stats->kept(), " ended tasks, in ",
-                                                      stats->kept_bytes(), " bytes\n"))
+                                       : absl::StrCat("its history has ", NumberOf(stats->kept(), "ended task"), ", in ", NumberOf(stats->kept_bytes(), "byte"), "\n"))
                 << RetriesLine(*stats) << "\n"
                 << OldestTable(*stats) << SettingsTable(stats->settings()) << std::flush;
   }

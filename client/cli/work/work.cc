@@ -335,7 +335,7 @@ class TaskHandler {
   void ReportInterruption(const v1::LeasedTask& task, client::Interruption why) {
     const std::string what = why == client::Interruption::kTimedOut
                                  ? absl::StrCat(" timed out after ", absl::FormatDuration(FromProto(task.time_limit())))
-                                 : " was cancelled or released, or its lease has expired";
+                                 : " was cancelled or released, or its lease or a new time limit has expired";
     progress_.Say(absl::StrCat("task ", task.task_id(), what,
                                poster_ ? "; its connection was closed" : "; its command was killed"));
     if (settings_.count > 0) Count(kExitFailed);
