@@ -49,7 +49,7 @@ int RunQueueCreate(const Common& common, const QueueChangeSettings& settings, Co
   const int exit_code = Report<v1::CreateQueueResponse>(
       common, console, "queue create", created, [](const auto& done) { return SettingsTable(done.settings()); });
   if (!created.ok()) return exit_code;
-  NoteRoundedRates(console, settings.queue, request.settings(), created->settings());
+  NoteAdjusted(console, settings.queue, request.settings(), created->settings());
   return exit_code;
 }
 

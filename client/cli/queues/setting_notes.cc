@@ -127,12 +127,18 @@ void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rat
        ShellWord(wanted), asked.burst() == 0 ? "" : absl::StrCat(" ", options.burst, " ", asked.burst()));
 }
 
-void NoteRoundedRates(Console& console, const std::string& queue, const v1::QueueSettings& asked,
-                      const v1::QueueSettings& applied) {
+void NoteAdjusted(Console& console, const std::string& queue, const v1::QueueSettings& asked,
+                  const v1::QueueSettings& applied) {
   const std::string command = "fila queue update " + queue;
   NoteRoundedRate(console, {.command = command}, asked.rate(), applied.rate());
   NoteRoundedRate(console, {.command = command, .rate = "--rate-per-group", .burst = "--burst-per-group"},
                   asked.rate_per_group(), applied.rate_per_group());
+  const absl::Duration least = FromProto(applied.retry_delay());
+  const absl::Duration most = FromProto(applied.retry_delay_max());
+  if ((asked.has_retry_delay() || asked.has_retry_delay_max()) && absl::ZeroDuration() < most && most < least) {
+    Note(console, "--retry-delay-max (", absl::FormatDuration(most), ") is below --retry-delay, so every retry waits ",
+         absl::FormatDuration(least));
+  }
 }
 
 void NoteResetBurst(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& before) {
@@ -173,7 +179,7 @@ void NoteSets(const Common& common, Console& console, const std::string& queue) 
 void NoteUpdate(client::Client& client, Console& console, const v1::UpdateQueueRequest& request,
                 const std::optional<v1::QueueSettings>& before, const v1::QueueSettings& after) {
   const v1::QueueSettings& asked = request.settings();
-  NoteRoundedRates(console, request.queue(), asked, after);
+  NoteAdjusted(console, request.queue(), asked, after);
   std::optional<v1::GetQueueStatsResponse> stats = StatsForNotes(client, request.queue());
   if (!stats) {
     if (request.apply_to_existing() || !(asked.has_default_ttl() || asked.has_dead_letter_retention())) return;

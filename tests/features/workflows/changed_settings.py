@@ -41,6 +41,14 @@ class ChangedSettings(Case):
         self.assertEqual(refused.returncode, 2)
         self.assertIn("1 per 31 days", refused.stderr)
 
+    def test_a_longest_retry_delay_below_the_shortest_gets_a_note(self):
+        created = self.cluster.run("queue", "create", "delays", "--retry-delay", "1m", "--retry-delay-max", "10s")
+        self.assertIn("--retry-delay-max (10s) is below --retry-delay, so every retry waits 1m\n", created.stderr)
+        self.assertEqual(self.update("delays", "--lease", "5s"), "")
+        self.assertEqual(self.update("delays", "--retry-delay", "10s"), "")
+        self.assertIn("every retry waits 11s", self.update("delays", "--retry-delay", "11s"))
+        self.assertEqual(self.update("delays", "--retry-delay-max", "0"), "")
+
     def test_a_ttl_and_a_retention_reach_existing_tasks_only_on_request(self):
         c = self.cluster
         c.fila("queue", "create", "old")
