@@ -243,6 +243,9 @@ class _Shift:
 
     def hurry(self) -> None:
         """Returns the tasks of running handlers. Threads can't be stopped, so theirs go on in vain."""
+        if self._running and not self._hurried:
+            log.warning("the worker of queue %s waits no longer for %d running task(s), and returns them to the queue",
+                        self._worker.queue or "default", len(self._running))
         self._hurried = True
         self.stop(0.0)
         for attempt in self._running.values():

@@ -222,8 +222,10 @@ class Handlers(WithCluster):
         self.client.enqueue("hangs", "")
         client, thread = self.start(hangs, grace=0.1)
         self.assertTrue(begun.wait(PATIENCE_SECONDS))
-        client.stop()
-        thread.join(PATIENCE_SECONDS)
+        with self.assertLogs("fila", "WARNING") as logged:
+            client.stop()
+            thread.join(PATIENCE_SECONDS)
+        self.assertIn("queue hangs waits no longer for 1 running task", logged.output[0])
         self.assertEqual(self.stats("hangs").leased, 0)
 
     def test_work_with_the_asyncio_client(self):
