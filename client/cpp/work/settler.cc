@@ -147,7 +147,9 @@ void Settler::Ack(v1::LeasedTask task, Verdict verdict) {
   // Only a warning, because `{.kind = ok ? kAck : kNack, .reject = true}` means what it says.
   const bool mixed = verdict.reject || verdict.delay > absl::ZeroDuration() || !verdict.reason.empty();
   if (mixed && !warned_of_ack_.exchange(true)) {
-    Log(task, "its verdict is kAck, so it is done, and `reason`, `delay` and `reject` are ignored (logged only once)");
+    Log(task,
+        "its verdict is kAck, so it is done, and `reason`, `delay` and `reject` are ignored; for a failure, return "
+        "Verdict::Retry or Verdict::Reject (logged only once)");
   }
   if (verdict.result.size() > kResultBytesMax) {
     verdict.result_problem = absl::StrCat("the result was dropped: it has ", verdict.result.size(),

@@ -65,6 +65,7 @@ struct Verdict {
   Verdict Then(std::string_view queue, TaskOrPayload task) && { return std::move(Then(queue, std::move(task))); }
 
   // If your braces leave it out, the other fields in them decide: kNack if they describe a failure, otherwise kAck.
+  // A `delay` alone describes none, because programs write `Verdict v{.delay = …}; if (!ok) v.kind = kNack;`.
   Kind kind = kOmitted;
   std::string reason = {};                 // for a nack: why it failed, for people; empty: the worker fills it in
   absl::Duration delay = kAutomaticDelay;  // for a nack; the queue's retry_delay can make it longer
@@ -93,7 +94,7 @@ struct Verdict {
   bool InferKind() {
     if (kind != kOmitted) return false;
     const bool produced = !result.empty() || !follow_ups.empty();
-    const bool failed = reject || delay != kAutomaticDelay || (!produced && !(reason.empty() && stack_trace.empty()));
+    const bool failed = reject || (!produced && !(reason.empty() && stack_trace.empty()));
     kind = failed ? Kind::kNack : Kind::kAck;
     return true;
   }

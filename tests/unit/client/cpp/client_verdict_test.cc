@@ -42,8 +42,9 @@ class Verdicts : public ::testing::Test {
 };
 
 TEST_F(Verdicts, WithoutAKindTheOtherFieldsDecide) {
-  for (const Verdict& failed : {Verdict{.reject = true}, Verdict{.reason = "down"}, Verdict{.delay = absl::Seconds(5)},
-                                Verdict{.stack_trace = "here"}, Verdict{.reject = true, .result = "half"}}) {
+  for (const Verdict& failed :
+       {Verdict{.reject = true}, Verdict{.reason = "down"}, Verdict{.reason = "down", .delay = absl::Seconds(5)},
+        Verdict{.stack_trace = "here"}, Verdict{.reject = true, .result = "half"}}) {
     EXPECT_EQ(failed.kind, Verdict::Kind::kNack);
   }
   for (const Verdict& done : {Verdict{}, Verdict::Done("result"), Verdict{.reason = "cached", .result = "result"}}) {
@@ -61,6 +62,14 @@ TEST_F(Verdicts, AGivenAckStandsWithOneWarning) {
   const auto look = cluster_.Look();
   EXPECT_EQ(cluster_.acked.size(), 2U);
   EXPECT_THAT(log_, ElementsAre(HasSubstr("`reject` are ignored")));
+}
+
+// As in `Verdict verdict{.delay = …}; if (!sent) verdict.kind = kNack;`.
+TEST_F(Verdicts, ADelayThatIsKeptReadyForAFailureLeavesASuccessDone) {
+  Handle({Verdict{.delay = absl::Seconds(5)}});
+  const auto look = cluster_.Look();
+  EXPECT_EQ(cluster_.acked.size(), 1U);
+  EXPECT_THAT(log_, ElementsAre(HasSubstr("for a failure, return Verdict::Retry")));
 }
 
 TEST_F(Verdicts, OnlyFailuresAreLogged) {
