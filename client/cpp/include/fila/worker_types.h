@@ -149,7 +149,7 @@ enum class Interruption {
   kLeaseLost,  // the task was cancelled or released, or its lease has expired
 };
 
-// The node's answer to the ack or nack of a task. Release ffd9fe8 passed only its status, so it can be used like one.
+// The node's answer to the ack or nack of a task. The first release passed only its status, so it can be used like one.
 struct Settlement {
   // Callable, so that both `settlement.status` and `settlement.status()` compile.
   struct Answer : absl::StatusOr<v1::AckStatus> {
@@ -173,7 +173,7 @@ struct Settlement {
 };
 
 // Called after each task with the node's answer to its ack or nack (OK for kLeave). One call at a time; must not
-// block. The last parameter can also be a `const absl::StatusOr<v1::AckStatus>&`, as in release ffd9fe8.
+// block. The last parameter can also be a `const absl::StatusOr<v1::AckStatus>&`, as in the first release.
 struct SettledCallback : std::function<void(const v1::LeasedTask&, const Verdict&, const Settlement&)> {
   using function::function;
   using function::operator();
