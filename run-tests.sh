@@ -84,7 +84,7 @@ choose() {
   local suite area from needs
   while read -r suite area from _ needs _; do
     is_chosen "$suite" "$area" "$from" || continue
-    if [[ $needs =~ old:([[:alnum:]]+) ]] && ! tests/releases/build-release.sh --check "${BASH_REMATCH[1]}" 2>/dev/null; then
+    if [[ $needs =~ old:([[:alnum:].-]+) ]] && ! tests/releases/build-release.sh --check "${BASH_REMATCH[1]}" 2>/dev/null; then
       left_out+=("$suite")
     else
       chosen+=("$suite")

@@ -16,7 +16,7 @@ function(fila_generate OUT_SOURCES)
       set(made ${GENERATED}/${stem}.pb.cc ${GENERATED}/${stem}.pb.h)
       set(how --cpp_out=${GENERATED})
     endif()
-    # Release ffd9fe8 listed Tasks where there are ListedTasks now, so C++ code can use one as the other.
+    # The first release listed Tasks where there are ListedTasks now, so C++ code can use one as the other.
     set(amend)
     if(proto STREQUAL "fila/v1/admin.proto" AND NOT ARG_GRPC)
       set(amend COMMAND sed -i -f ${CMAKE_CURRENT_SOURCE_DIR}/listed_task.sed ${GENERATED}/${stem}.pb.h)

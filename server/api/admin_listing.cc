@@ -14,12 +14,12 @@ namespace {
 using google::protobuf::UnknownField;
 using google::protobuf::UnknownFieldSet;
 
-// The numbers in ffd9fe8's ListTasksRequest.
+// The numbers in the first release's ListTasksRequest.
 enum OldField { kQueue = 1, kState = 2, kPageSize = 3, kPageToken = 4, kConsistency = 5 };
 
 // Returns nothing for a request of today. The old state, page token and consistency have other wire types than today's
 // fields with their numbers, and today's field 3 is a bool. An old request with none of these signs has no state, and
-// ffd9fe8 refused it.
+// the first release refused it.
 std::optional<v1::ListTasksRequest> FromOldNumbers(const UnknownFieldSet& fields) {
   v1::ListTasksRequest request;
   bool old = false;

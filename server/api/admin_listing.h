@@ -1,4 +1,4 @@
-// The shapes of ListTasks. Release ffd9fe8 numbered the fields of its request differently, and listed bare Tasks.
+// The shapes of ListTasks. The first release numbered the fields of its request differently, and listed bare Tasks.
 // Programs that were built with its protos send those numbers, and get that response.
 #ifndef FILA_SERVER_API_ADMIN_LISTING_H_
 #define FILA_SERVER_API_ADMIN_LISTING_H_
@@ -13,7 +13,7 @@ namespace fila::api {
 enum class ListingShape {
   kCurrent,
   kOldNames,    // today's protos, used through `state` and the old fields of a listed task
-  kOldNumbers,  // the protos of ffd9fe8
+  kOldNumbers,  // the protos of the first release
 };
 
 // Parses a request of any shape. In *request, the tasks are then chosen by `filter` alone.

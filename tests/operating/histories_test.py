@@ -211,7 +211,7 @@ class OneHistory(Mistakes):
 
 class DuringAnUpgrade(unittest.TestCase):
     def test_a_recovery_waits_until_the_survivor_is_upgraded(self):
-        release = subprocess.check_output([TOP / "tests/releases/build-release.sh", "40540e68"], text=True).strip()
+        release = subprocess.check_output([TOP / "tests/releases/build-release.sh", "0.4.0"], text=True).strip()
         cluster = Cluster()
         self.addCleanup(cluster.close)
         cluster._command[0] = f"{release}/filad"

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Builds filad and fila of releases from git, once, and prints the folders that have them.
 #
-# usage: tests/releases/build-release.sh [--check | --names] NAME…     names from releases.json, or last, or earlier
+# usage: tests/releases/build-release.sh [--check | --names] NAME…
 #
+# A NAME is a name from releases.json such as 0.4.0, at least seven digits of that release's commit, last, or earlier.
 # --check only fails if one can't be had here, and --names only prints their names.
-# Builds are kept in ~/.cache/fila/releases/NAME. If FILA_RELEASES names another folder with that layout, it is used instead.
+# Builds are kept in ~/.cache/fila/releases/SHORT_COMMIT. If FILA_RELEASES names another folder with that layout, it is used instead.
 set -euo pipefail
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../.."
 # shellcheck source=scripts/configure.sh
@@ -20,12 +21,13 @@ fail() {
 # Without Python, because run-tests.sh asks before it installs anything.
 field() { sed -n "s/^ *\"$1\": \"\(.*\)\",$/\1/p" tests/releases/releases.json; }
 
-# Prints the name and commit of each release that the word stands for.
+# Prints the name, commit and short commit of each release that the word stands for.
 releases_of() {
-  paste -d ' ' <(field name) <(field commit) | case $1 in
+  paste -d ' ' <(field name) <(field commit) <(field short_commit) | case $1 in
     last) tail -n 1 ;;
     earlier) head -n -1 ;;
-    *) grep "^$1 " || fail "tests/releases/releases.json has no release $1" ;;
+    *) awk -v word="$1" '$1 == word "" || (length(word) >= 7 && index($2, word) == 1)' | grep . ||
+      fail "tests/releases/releases.json has no release $1" ;;
   esac
 }
 
@@ -34,7 +36,7 @@ is_built() { [[ -x $tree/build/release/bin/filad && -x $tree/build/release/bin/f
 # The last release gets main's flags, so that ccache has the files that are unchanged since. Nobody can fix a warning in a
 # release, so even in CI, warnings are errors only on the system where it is known to have none.
 is_strict() {
-  [[ $(releases_of last) == "$name $commit" ]] &&
+  [[ $(releases_of last) == "$name "* ]] &&
     CI='' bash -c 'source scripts/packages.sh && source scripts/configure.sh && fila_is_strict'
 }
 
@@ -57,9 +59,9 @@ build() {
 only=''
 case ${1:-} in --check | --names) only=$1 && shift ;; esac
 (($#)) || fail "usage: tests/releases/build-release.sh [--check | --names] NAME…"
-for word; do releases_of "$word"; done | while read -r name commit; do
+for word; do releases_of "$word"; done | while read -r name commit short_commit; do
   [[ $only != --names ]] || { echo "$name" && continue; }
-  tree=$(realpath -m "${FILA_RELEASES:-$fila_shared_cache/releases}/$name")
+  tree=$(realpath -m "${FILA_RELEASES:-$fila_shared_cache/releases}/$short_commit")
   if [[ -n ${FILA_RELEASES:-} ]]; then
     [[ $only == --check ]] || is_built || fail "$tree/build/release/bin lacks filad or fila; unset FILA_RELEASES to build them"
   else

@@ -44,7 +44,7 @@ class Contents:
         self.expected["schedules"] = self._nodes.call("ListSchedules")["schedules"] if self._has_settings else []
 
     def add_ready_lanes(self):
-        """1c5c0f4 aborts within a second of this call, so it must be the last one, and is in no backup."""
+        """0.1.0 aborts within a second of this call, so it must be the last one, and is in no backup."""
         if not self._has_settings:
             return
         orders = {"plain": {}, "a-1": {"group": "a"}, "b-1": {"group": "b"}, "a-2": {"group": "a"},

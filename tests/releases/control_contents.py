@@ -1,4 +1,4 @@
-"""Adds to the contents what a release can store since 0eaba79. control_checks.py knows what to expect of it."""
+"""Adds to the contents what a release can store since 0.3.0. control_checks.py knows what to expect of it."""
 
 from contents import DAY
 from workflow_contents import WorkflowContents

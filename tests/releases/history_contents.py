@@ -1,4 +1,4 @@
-"""Adds to the contents what a release can store since 40540e68. history_checks.py knows what to expect of it."""
+"""Adds to the contents what a release can store since 0.4.0. history_checks.py knows what to expect of it."""
 
 from contents import DAY, LARGE, encoded
 from control_contents import TRACE, ControlContents

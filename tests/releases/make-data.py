@@ -79,10 +79,12 @@ def make_resized(release, programs, folder):
 
 
 def main():
-    release = releases.named(sys.argv[1]) if len(sys.argv) == 2 else None
+    build_release = releases.HERE / "build-release.sh"
+    names = subprocess.run([build_release, "--names", *sys.argv[1:]], capture_output=True, text=True, check=False)
+    release = releases.named(names.stdout.strip()) if len(sys.argv) == 2 else None
     if release is None:
         sys.exit(__doc__)
-    built = subprocess.check_output([releases.HERE / "build-release.sh", release["name"]], text=True)
+    built = subprocess.check_output([build_release, release["name"]], text=True)
     programs = pathlib.Path(built.strip())
     releases.stored(release, "").mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory() as folder:

@@ -2,7 +2,6 @@
 """Adds and removes nodes during and after an upgrade from 0.2.0. Builds that release first."""
 
 import functools
-import os
 import shutil
 import subprocess
 import sys
@@ -13,15 +12,15 @@ sys.path.append(f"{sys.path[0]}/..")
 from harness import FILAD, PATIENCE_SECONDS, TOP, Skipped, main, wait_until
 from harness.cluster import Cluster, Refused
 
-RELEASE = "aae15b6"
+RELEASE = "0.2.0"
+BUILD_RELEASE = TOP / "tests/releases/build-release.sh"
 
 
 @functools.cache
 def old_filad() -> str:
-    lookup = subprocess.run(["git", "-C", TOP, "cat-file", "-e", RELEASE], capture_output=True, check=False)
-    if lookup.returncode and "FILA_RELEASES" not in os.environ:
+    if subprocess.run([BUILD_RELEASE, "--check", RELEASE], capture_output=True, check=False).returncode:
         raise Skipped("the releases are not in this git history")
-    return subprocess.check_output([TOP / "tests/releases/build-release.sh", RELEASE], text=True).strip() + "/filad"
+    return subprocess.check_output([BUILD_RELEASE, RELEASE], text=True).strip() + "/filad"
 
 
 class Mixed(Cluster):
@@ -39,7 +38,7 @@ class Mixed(Cluster):
         self.call("cluster:transfer", {"node_id": node}, repeat=(400, 503))
 
 
-class MembersFromAae15b6(unittest.TestCase):
+class MembersFrom0_2(unittest.TestCase):
     def setUp(self) -> None:
         self.cluster = cluster = Mixed()
         self.addCleanup(cluster.close)

@@ -13,6 +13,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "common/base/version.h"
 #include "tests/integration/cluster.h"
@@ -34,8 +35,10 @@ struct Build {
 
 inline Build ThisBuild() { return {.filad = BinaryDirectory() + "/filad", .version = Version()}; }
 
-inline Build Release(const char* folder_setting) {
-  const std::string filad = Setting(folder_setting) + "/filad";
+// `name` is one of releases.json. The folder of 0.4.0 is in RELEASE_0_4_0.
+inline Build Release(const std::string& name) {
+  const std::string folder_setting = "RELEASE_" + absl::StrReplaceAll(name, {{".", "_"}, {"-", "_"}});
+  const std::string filad = Setting(folder_setting.c_str()) + "/filad";
   const Words said = absl::StrSplit(RunProgram({filad, "--version"}).out, absl::ByAnyChar(" \n"), absl::SkipEmpty());
   EXPECT_FALSE(said.empty()) << filad << " does not run";
   return {.filad = filad, .version = said.empty() ? "" : said.back()};

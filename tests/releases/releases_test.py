@@ -48,7 +48,7 @@ def known_part(found, expected):
 
 
 def with_reason(stored):
-    """Releases up to aae15b6 showed no reason for an expired lease."""
+    """Releases up to 0.2.0 showed no reason for an expired lease."""
     return stored | {"reason": "lease expired"} if stored.get("end") == "ATTEMPT_END_EXPIRED" else stored
 
 

@@ -3,7 +3,7 @@
 Nodes 1, 2 and 3 founded the cluster. Then 4 took the place of 1, which is in the stores, and 5 that of 2, which is
 only in the journals. So a build that forgets either change counts the wrong votes.
 
-Since 40540e68, node 5 joins by its address, which the nodes store. The tests' `peers` must override that address.
+Since 0.4.0, node 5 joins by its address, which the nodes store. The tests' `peers` must override that address.
 """
 
 import signal

@@ -1,4 +1,4 @@
-"""Adds to the contents what the rules of 2a00ce77 leave in the log. Later rules differ, but must replay it the same."""
+"""Adds to the contents what the rules of 0.5.0 leave in the log. Later rules differ, but must replay it the same."""
 
 import contextlib
 
@@ -15,7 +15,7 @@ class RuleContents(HistoryContents):
         self._add_outsider(f"{queue}-outsider", f"{queue}-open")
 
     def _add_backoff(self, queue):
-        """In 2a00ce77, the task returns sooner than the default backoff would let it."""
+        """In 0.5.0, the task returns sooner than the default backoff would let it."""
         self._create(queue, retry_delay="0.010s", max_attempts=10)
         self._add(queue, "flaky")
         for _ in range(4):
@@ -23,7 +23,7 @@ class RuleContents(HistoryContents):
             wait_until("it is back", lambda: self._nodes.task(queue, "flaky")["task"]["state"] == "TASK_STATE_READY")
 
     def _add_outsider(self, queue, open_set):
-        """2a00ce77 refuses the whole batch. Later releases add the sibling."""
+        """0.5.0 refuses the whole batch. Later releases add the sibling."""
         self._add(queue, "outsider", payload="")
         with contextlib.suppress(grpc.RpcError):
             self._nodes.call("EnqueueBatch", queue=queue, atomic=True,

@@ -39,7 +39,7 @@ class Upgrade(unittest.TestCase):
             yield node
 
 
-class RulesFrom40540e68(Upgrade):
+class RulesFrom0_4(Upgrade):
     def try_rules(self, name):
         """Returns whether the nodes warn, and for each corrected rule whether it holds."""
         c, tasks = self.cluster, f"queues/{name}/tasks"
@@ -62,12 +62,12 @@ class RulesFrom40540e68(Upgrade):
         return warned, set(rules)
 
     def test_rules_wait_for_the_last_node_and_warnings_do_not(self):
-        for node in self.upgraded_nodes("40540e68"):
+        for node in self.upgraded_nodes("0.4.0"):
             self.assertEqual(self.try_rules(f"step-{node}"), ({node > 1}, {node == 3}))
         self.assertRegex(self.cluster.fila("task", "get", "--queue", "step-3", "late"), "why +its queue was purged")
 
 
-class RulesFrom2a00ce77(Upgrade):
+class RulesFrom0_5(Upgrade):
     def first_backoff(self, queue):
         """In seconds of cluster time, until the task is leased again."""
         c, tasks = self.cluster, f"queues/{queue}/tasks"
@@ -116,7 +116,7 @@ class RulesFrom2a00ce77(Upgrade):
         self.assertEqual("its checkpoint was refused" in log, upgraded < 3, log)
 
     def test_sets_and_retries_change_with_the_last_node(self):
-        for node in self.upgraded_nodes("2a00ce77"):
+        for node in self.upgraded_nodes("0.5.0"):
             name = f"step-{node}"
             self.assertGreaterEqual(self.first_backoff(name), 0.1 if node == 3 else 0.001)
             self.cluster.call("sets", {"name": name, "task": {}})

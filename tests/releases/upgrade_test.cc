@@ -49,7 +49,7 @@ class Loads {
                       .producer = {Setting("GO_EXAMPLES") + "/producer"},
                       .worker = {Setting("GO_EXAMPLES") + "/worker", "go"}}) {}
 
-  // `release` is that of the oldest node: aae15b6 or a later one.
+  // `release` is that of the oldest node: 0.2.0 or a later one.
   void AddWorkflows(const std::string& release) { workflows_.emplace(cluster_, Setting("WORKFLOW_LOAD"), release); }
 
   // Waits until every producer and worker has got further.
@@ -139,13 +139,13 @@ void ExpectDataRefused(MixedCluster* cluster, const Build& release) {
   cluster->ExpectSameStates();
 }
 
-TEST(FromAae15b6, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
-  const Build previous = Release("RELEASE_aae15b6");
+TEST(From0_2, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
+  const Build previous = Release("0.2.0");
   ASSERT_NE(previous.version, ThisBuild().version);
   MixedCluster cluster(previous);
   ASSERT_TRUE(cluster.WaitUntilWhole());
   Loads loads(cluster);
-  loads.AddWorkflows("aae15b6");
+  loads.AddWorkflows("0.2.0");
   ASSERT_TRUE(loads.WaitForProgress());
   ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {1, 2}));
   ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, previous, {1, 2}));
@@ -154,8 +154,8 @@ TEST(FromAae15b6, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
   cluster.ExpectSameStates();
 }
 
-TEST(FromAae15b6, NewRulesWaitForTheLastNodeAndThenTheReleaseRefusesTheData) {
-  const Build previous = Release("RELEASE_aae15b6");
+TEST(From0_2, NewRulesWaitForTheLastNodeAndThenTheReleaseRefusesTheData) {
+  const Build previous = Release("0.2.0");
   MixedCluster cluster(previous);
   ASSERT_TRUE(cluster.WaitUntilWhole());
   for (const int id : {3, 2, 1}) {
@@ -177,8 +177,8 @@ TEST(FromAae15b6, NewRulesWaitForTheLastNodeAndThenTheReleaseRefusesTheData) {
   ExpectDataRefused(&cluster, previous);
 }
 
-TEST(FromAae15b6, TimeoutsAndRunsFollowTheOldRulesUntilTheLastNode) {
-  MixedCluster cluster(Release("RELEASE_aae15b6"));
+TEST(From0_2, TimeoutsAndRunsFollowTheOldRulesUntilTheLastNode) {
+  MixedCluster cluster(Release("0.2.0"));
   ASSERT_TRUE(cluster.WaitUntilWhole());
   for (const int id : {3, 2, 1}) {
     cluster.Replace(id, ThisBuild());
@@ -204,8 +204,8 @@ TEST(FromAae15b6, TimeoutsAndRunsFollowTheOldRulesUntilTheLastNode) {
   }
 }
 
-TEST(FromAae15b6, BroadcastsAndTemporaryQueuesWaitForTheLastNode) {
-  MixedCluster cluster(Release("RELEASE_aae15b6"));
+TEST(From0_2, BroadcastsAndTemporaryQueuesWaitForTheLastNode) {
+  MixedCluster cluster(Release("0.2.0"));
   ASSERT_TRUE(cluster.WaitUntilWhole());
   for (const int id : {3, 2, 1}) {
     cluster.Replace(id, ThisBuild());
@@ -236,8 +236,8 @@ TEST(FromAae15b6, BroadcastsAndTemporaryQueuesWaitForTheLastNode) {
 }
 
 // An old node does not report its workers. So until the last one is upgraded, nobody may say that a queue has none.
-TEST(FromAae15b6, TracesAndWorkersWaitForTheLastNode) {
-  MixedCluster cluster(Release("RELEASE_aae15b6"));
+TEST(From0_2, TracesAndWorkersWaitForTheLastNode) {
+  MixedCluster cluster(Release("0.2.0"));
   ASSERT_TRUE(cluster.WaitUntilWhole());
   ASSERT_TRUE(cluster.api(1).Enqueue("idle", "old", "hello").ok());
   const std::string parent = "00-11111111111111112222222222222222-3333333333333333-01";
@@ -321,8 +321,8 @@ void TryControls(MixedCluster* cluster, const std::string& name, const std::stri
   EXPECT_EQ(stats.ready(), 1U) << "one of the paused tasks has replaced the other";
 }
 
-TEST(FromAae15b6, SnoozesGroupsKeysAndNestedSetsWaitForTheLastNodeEvenIfItIsDown) {
-  MixedCluster cluster(Release("RELEASE_aae15b6"));
+TEST(From0_2, SnoozesGroupsKeysAndNestedSetsWaitForTheLastNodeEvenIfItIsDown) {
+  MixedCluster cluster(Release("0.2.0"));
   ASSERT_TRUE(cluster.WaitUntilWhole());
   const auto try_without_having_heard_node_1 = [&](const std::string& name, const std::string& reason) {
     for (const int id : {1, 2, 3}) cluster.Kill(id);
@@ -343,15 +343,15 @@ TEST(FromAae15b6, SnoozesGroupsKeysAndNestedSetsWaitForTheLastNodeEvenIfItIsDown
   try_without_having_heard_node_1("new-down", "");
 }
 
-TEST(FromAae15b6, StatusShowsVersionsThroughARelay) { ExpectVersionsThroughARelay(Release("RELEASE_aae15b6")); }
+TEST(From0_2, StatusShowsVersionsThroughARelay) { ExpectVersionsThroughARelay(Release("0.2.0")); }
 
-TEST(From0eaba79, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
-  const Build previous = Release("RELEASE_0eaba79");
+TEST(From0_3, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
+  const Build previous = Release("0.3.0");
   ASSERT_NE(previous.version, ThisBuild().version);
   MixedCluster cluster(previous);
   ASSERT_TRUE(cluster.WaitUntilWhole());
   Loads loads(cluster);
-  loads.AddWorkflows("0eaba79");
+  loads.AddWorkflows("0.3.0");
   ASSERT_TRUE(loads.WaitForProgress());
   ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {1, 2}));
   ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, previous, {1}));
@@ -360,8 +360,8 @@ TEST(From0eaba79, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
   cluster.ExpectSameStates();
 }
 
-// Node 3 accepts every feature that 0eaba79 added for clients. It must lead, because `fila` calls the leader.
-void ExpectFeaturesOf0eaba79(MixedCluster* cluster, const std::string& name) {
+// Node 3 accepts every feature that 0.3.0 added for clients. It must lead, because `fila` calls the leader.
+void ExpectFeaturesOf0_3(MixedCluster* cluster, const std::string& name) {
   SCOPED_TRACE(name);
   ASSERT_TRUE(cluster->MakeLeader(3));
   TryControls(cluster, name, "");
@@ -401,8 +401,8 @@ void ExpectFeaturesInEveryMix(const Build& release, void (*expect_features)(Mixe
   }
 }
 
-TEST(From0eaba79, ItsFeaturesAreNeverRefusedEvenIfAnOldNodeIsDown) {
-  ExpectFeaturesInEveryMix(Release("RELEASE_0eaba79"), ExpectFeaturesOf0eaba79);
+TEST(From0_3, ItsFeaturesAreNeverRefusedEvenIfAnOldNodeIsDown) {
+  ExpectFeaturesInEveryMix(Release("0.3.0"), ExpectFeaturesOf0_3);
 }
 
 enum class AddBy : uint8_t { kId, kAddress };
@@ -428,12 +428,12 @@ void ExpectEitherBuildToChangeMembers(const Build& release, AddBy add_by) {
   }
 }
 
-TEST(From0eaba79, EitherBuildRemovesAndAddsANodeOfTheOther) {
-  ExpectEitherBuildToChangeMembers(Release("RELEASE_0eaba79"), AddBy::kId);
+TEST(From0_3, EitherBuildRemovesAndAddsANodeOfTheOther) {
+  ExpectEitherBuildToChangeMembers(Release("0.3.0"), AddBy::kId);
 }
 
-TEST(From0eaba79, AnIntroductionIsRefusedUntilAllVotersAreKnownToBeUpgraded) {
-  MixedCluster cluster(Release("RELEASE_0eaba79"));
+TEST(From0_3, AnIntroductionIsRefusedUntilAllVotersAreKnownToBeUpgraded) {
+  MixedCluster cluster(Release("0.3.0"));
   const auto introduce = [&] {
     return cluster.Ask(3, {"cluster", "add-member", cluster.address(2) + ":2", "--wait", "0s"});
   };
@@ -461,7 +461,7 @@ TEST(From0eaba79, AnIntroductionIsRefusedUntilAllVotersAreKnownToBeUpgraded) {
   // The first command under the new rules changes the format.
   ASSERT_EQ(cluster.Ask(3, {"enqueue", "x"}).exit_code, 0);
   cluster.ExpectSameStates();
-  ExpectDataRefused(&cluster, Release("RELEASE_0eaba79"));
+  ExpectDataRefused(&cluster, Release("0.3.0"));
 }
 
 // Expects this exit code, and `text` on stdout or stderr.
@@ -493,8 +493,8 @@ void ExpectManyQueuesServed(const MixedCluster& cluster) {
   EXPECT_EQ(result.exit_code, 0) << result.out << result.error;
 }
 
-TEST(From0eaba79, ExactRatesSettingsForExistingTasksAndSeveralQueuesWaitForTheLastNodeEvenIfItIsDown) {
-  MixedCluster cluster(Release("RELEASE_0eaba79"));
+TEST(From0_3, ExactRatesSettingsForExistingTasksAndSeveralQueuesWaitForTheLastNodeEvenIfItIsDown) {
+  MixedCluster cluster(Release("0.3.0"));
   ASSERT_TRUE(cluster.WaitUntilWhole());
   const Words create = {"queue", "create", "slow", "--rate", "6/h"};
   const Words existing = {"queue", "update", "mail", "--ttl", "1h", "--existing"};
@@ -557,8 +557,8 @@ grpc::StatusCode CancelByCause(MixedCluster& nodes, int id, const std::string& c
   return v1::AdminService::NewStub(nodes.api(id).channel())->CancelTasks(&context, request, &response).error_code();
 }
 
-TEST(From0eaba79, ItRefusesCausesAndTheHistoryWaitsForTheLastNode) {
-  MixedCluster cluster(Release("RELEASE_0eaba79"));
+TEST(From0_3, ItRefusesCausesAndTheHistoryWaitsForTheLastNode) {
+  MixedCluster cluster(Release("0.3.0"));
   ASSERT_TRUE(cluster.WaitUntilWhole());
   const auto fail = [&](const std::string& id, const std::string& message) {
     ExpectSaid(cluster.Ask(3, {"enqueue", "--queue", "mail", "--task-id", id, message}), 0, "");
@@ -602,9 +602,9 @@ TEST(From0eaba79, ItRefusesCausesAndTheHistoryWaitsForTheLastNode) {
 }
 
 // The release does not set itself aside, so node 3 must refuse its log: by its heartbeat, or else by its promise.
-TEST(From0eaba79, ItsImageFromBeforeTheGrowthErasesNothing) {
+TEST(From0_3, ItsImageFromBeforeTheGrowthErasesNothing) {
   Cluster cluster(3);
-  cluster.set_program(1, Release("RELEASE_0eaba79").filad);
+  cluster.set_program(1, Release("0.3.0").filad);
   const auto run_alone = [&] {
     cluster.set_peers(1, {1});
     cluster.Start(1);
@@ -635,7 +635,7 @@ TEST(From0eaba79, ItsImageFromBeforeTheGrowthErasesNothing) {
 
 // CI runs this, so only one node goes back.
 void ExpectNoCallToFailOnTheWayUpOrBack(const std::string& release) {
-  const Build previous = Release(("RELEASE_" + release).c_str());
+  const Build previous = Release(release);
   ASSERT_NE(previous.version, ThisBuild().version);
   MixedCluster cluster(previous);
   ASSERT_TRUE(cluster.WaitUntilWhole());
@@ -650,12 +650,12 @@ void ExpectNoCallToFailOnTheWayUpOrBack(const std::string& release) {
   ExpectDataRefused(&cluster, previous);
 }
 
-TEST(From40540e68, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) { ExpectNoCallToFailOnTheWayUpOrBack("40540e68"); }
-TEST(From2a00ce77, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) { ExpectNoCallToFailOnTheWayUpOrBack("2a00ce77"); }
+TEST(From0_4, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) { ExpectNoCallToFailOnTheWayUpOrBack("0.4.0"); }
+TEST(From0_5, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) { ExpectNoCallToFailOnTheWayUpOrBack("0.5.0"); }
 
-// Node 3 accepts the features of 0eaba79, and every one that 40540e68 added for clients.
-void ExpectFeaturesOf40540e68(MixedCluster* cluster, const std::string& name) {
-  ASSERT_NO_FATAL_FAILURE(ExpectFeaturesOf0eaba79(cluster, name));
+// Node 3 accepts the features of 0.3.0, and every one that 0.4.0 added for clients.
+void ExpectFeaturesOf0_4(MixedCluster* cluster, const std::string& name) {
+  ASSERT_NO_FATAL_FAILURE(ExpectFeaturesOf0_3(cluster, name));
   SCOPED_TRACE(name);
   const std::string queue = name + "-kept";
   ExpectSaid(cluster->Ask(3, {"queue", "create", queue, "--keep-done", "1h"}), 0, "1h, up to 1GiB");
@@ -671,25 +671,25 @@ void ExpectFeaturesOf40540e68(MixedCluster* cluster, const std::string& name) {
   EXPECT_TRUE(status.ok()) << status.error_message();
 }
 
-TEST(From40540e68, ItsFeaturesAreNeverRefusedEvenIfAnOldNodeIsDown) {
-  ExpectFeaturesInEveryMix(Release("RELEASE_40540e68"), ExpectFeaturesOf40540e68);
+TEST(From0_4, ItsFeaturesAreNeverRefusedEvenIfAnOldNodeIsDown) {
+  ExpectFeaturesInEveryMix(Release("0.4.0"), ExpectFeaturesOf0_4);
 }
 
-TEST(From40540e68, EitherBuildRemovesANodeOfTheOtherAndAddsItByItsAddress) {
-  ExpectEitherBuildToChangeMembers(Release("RELEASE_40540e68"), AddBy::kAddress);
+TEST(From0_4, EitherBuildRemovesANodeOfTheOtherAndAddsItByItsAddress) {
+  ExpectEitherBuildToChangeMembers(Release("0.4.0"), AddBy::kAddress);
 }
 
 // It added no feature that a node could refuse. rules_test.py checks its rules.
-TEST(From2a00ce77, ItsFeaturesAreNeverRefusedEvenIfAnOldNodeIsDown) {
-  ExpectFeaturesInEveryMix(Release("RELEASE_2a00ce77"), ExpectFeaturesOf40540e68);
+TEST(From0_5, ItsFeaturesAreNeverRefusedEvenIfAnOldNodeIsDown) {
+  ExpectFeaturesInEveryMix(Release("0.5.0"), ExpectFeaturesOf0_4);
 }
 
-TEST(From2a00ce77, EitherBuildRemovesANodeOfTheOtherAndAddsItByItsAddress) {
-  ExpectEitherBuildToChangeMembers(Release("RELEASE_2a00ce77"), AddBy::kAddress);
+TEST(From0_5, EitherBuildRemovesANodeOfTheOtherAndAddsItByItsAddress) {
+  ExpectEitherBuildToChangeMembers(Release("0.5.0"), AddBy::kAddress);
 }
 
-TEST(From1c5c0f4, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
-  const Build previous = Release("RELEASE_1c5c0f4");
+TEST(From0_1, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
+  const Build previous = Release("0.1.0");
   MixedCluster cluster(previous);
   ASSERT_TRUE(cluster.WaitUntilWhole());
   Loads loads(cluster);
@@ -701,8 +701,8 @@ TEST(From1c5c0f4, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
   cluster.ExpectSameStates();
 }
 
-TEST(From1c5c0f4, AfterTheLastNodeTheReleaseRefusesTheData) {
-  const Build previous = Release("RELEASE_1c5c0f4");
+TEST(From0_1, AfterTheLastNodeTheReleaseRefusesTheData) {
+  const Build previous = Release("0.1.0");
   MixedCluster cluster(previous);
   ASSERT_TRUE(cluster.WaitUntilWhole());
   // Both builds create a queue and let its leases expire, with the same rows.
@@ -726,10 +726,10 @@ TEST(From1c5c0f4, AfterTheLastNodeTheReleaseRefusesTheData) {
   ExpectDataRefused(&cluster, previous);
 }
 
-TEST(From1c5c0f4, StatusShowsVersionsThroughARelay) { ExpectVersionsThroughARelay(Release("RELEASE_1c5c0f4")); }
+TEST(From0_1, StatusShowsVersionsThroughARelay) { ExpectVersionsThroughARelay(Release("0.1.0")); }
 
-TEST(From1c5c0f4, NewFeaturesWaitForTheLastNode) {
-  MixedCluster cluster(Release("RELEASE_1c5c0f4"));
+TEST(From0_1, NewFeaturesWaitForTheLastNode) {
+  MixedCluster cluster(Release("0.1.0"));
   ASSERT_TRUE(cluster.WaitUntilWhole());
   const std::vector<Words> calls = {{"enqueue", "--priority", "5", "urgent"},
                                     {"enqueue", "--group", "a", "grouped"},
@@ -758,12 +758,12 @@ TEST(From1c5c0f4, NewFeaturesWaitForTheLastNode) {
 }
 
 // The parameter is the order of the upgrades. It decides which build dials, because the lower id does.
-class FromFfd9fe8 : public ::testing::TestWithParam<std::vector<int>> {};
+class From0_1_first : public ::testing::TestWithParam<std::vector<int>> {};
 
-TEST_P(FromFfd9fe8, AMixedClusterIsRefusedAndLosesNothing) {
+TEST_P(From0_1_first, AMixedClusterIsRefusedAndLosesNothing) {
   const int first = GetParam()[0];
   const int last = GetParam()[2];
-  MixedCluster cluster(Release("RELEASE_ffd9fe8"));
+  MixedCluster cluster(Release("0.1.0-first"));
   ASSERT_TRUE(cluster.WaitUntilWhole());
   const auto logs_advice = [&](int id) {
     return WaitUntil(kPatience, [&] { return absl::StrContains(cluster.log(id), kAdvice); });
@@ -795,7 +795,7 @@ TEST_P(FromFfd9fe8, AMixedClusterIsRefusedAndLosesNothing) {
   ExpectNothingLostOrInvented(load, Drain(cluster.api(first), "load"));
 }
 
-INSTANTIATE_TEST_SUITE_P(BothDirections, FromFfd9fe8, ::testing::Values(std::vector{1, 2, 3}, std::vector{3, 2, 1}));
+INSTANTIATE_TEST_SUITE_P(BothDirections, From0_1_first, ::testing::Values(std::vector{1, 2, 3}, std::vector{3, 2, 1}));
 
 }  // namespace
 }  // namespace fila::testing

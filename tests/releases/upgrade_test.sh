@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Upgrades clusters from the releases to this build, and back. Builds the releases and the Go examples first.
 #
-# usage: tests/releases/upgrade_test.sh [NAME…] [GOOGLETEST FLAGS]     names from releases.json, or last, or earlier; default: all
+# usage: tests/releases/upgrade_test.sh [NAME…] [GOOGLETEST FLAGS]     names as for build-release.sh; default: all
 # Needs Go and the target upgrade_tests of build/release.
 set -euo pipefail
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../.."
@@ -20,10 +20,10 @@ tests/releases/build-release.sh --check "${names[@]}" || skip_suite Upgrade "the
 tests=$(build/release/bin/upgrade_tests --gtest_list_tests)
 GTEST_FILTER=''
 for name in "${names[@]}"; do
-  suite=From${name^}
+  suite=From$(sed -E 's/^([0-9]+\.[0-9]+)\.0/\1/; s/[.-]/_/g' <<<"$name") # From0_4 for 0.4.0
   [[ $tests == *"$suite."* ]] || { echo "upgrade_test.sh: upgrade_test.cc has no suite $suite" >&2; exit 1; }
   programs=$(tests/releases/build-release.sh "$name")
-  export "RELEASE_$name=$programs"
+  export "RELEASE_${name//[.-]/_}=$programs"
   GTEST_FILTER+="*$suite.*:"
 done
 GO_EXAMPLES=$PWD/build/release/go-examples

@@ -1,4 +1,4 @@
-"""Adds to the contents what a release can store since aae15b6. workflow_checks.py knows what to expect of it."""
+"""Adds to the contents what a release can store since 0.2.0. workflow_checks.py knows what to expect of it."""
 
 from contents import DAY, LARGE, Contents, encoded
 from harness import wait_until

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A load for upgrade_test.cc: sets, limits, progress, suspects, skipped ticks, and what later releases added.
 
-usage: workflow_load.py SERVERS THREADS RELEASE     RELEASE is that of the oldest node: aae15b6 or a later one
+usage: workflow_load.py SERVERS THREADS RELEASE     RELEASE is that of the oldest node: 0.2.0 or a later one
 
 Each thread runs one story after the other, and prints its name at the end. One more story stays half done until
 SIGTERM. A wrong answer or a failed call ends the program. No check depends on how fast the cluster answers.
@@ -100,7 +100,7 @@ class Story:
 
 
 class ControlStory(Story):
-    """Also uses what 0eaba79 added. It makes plain calls, because a worker would turn a refused snooze into a retry."""
+    """Also uses what 0.3.0 added. It makes plain calls, because a worker would turn a refused snooze into a retry."""
 
     def __init__(self, client, name):
         super().__init__(client, name)
@@ -151,7 +151,7 @@ class ControlStory(Story):
 
 
 class HistoryStory(ControlStory):
-    """Also uses what 40540e68 added."""
+    """Also uses what 0.4.0 added."""
 
     def __init__(self, client, name):
         super().__init__(client, name)

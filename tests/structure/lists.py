@@ -16,7 +16,7 @@ def entries(tree, path):
 def every_suite_is_listed(tree):
     """The table has every test script and test program. A suite's script can run them instead."""
     rows = entries(tree, SUITES)
-    form = r"[a-z][\w-]* +[a-z]+ +(quick|default|ci|full) +(first|waits|computes|alone) +\S+ +[^;\[\]]+"
+    form = r"[a-z][\w.-]* +[a-z]+ +(quick|default|ci|full) +(first|waits|computes|alone) +\S+ +[^;\[\]]+"
     yield from (f"{SUITES}: not a name, an area, a run, a load, needs and a command: {row}" for row in rows
                 if not re.fullmatch(form, row))
     table = "\n".join(rows)

@@ -4,7 +4,7 @@ import re
 
 # The homes, the tests of the runners, and programs that must work without them.
 EXEMPT = re.compile(r"tests/harness/|tests/support/(results|suites)\.sh|client/python/fila/|examples/|client/sandbox/"
-                    r"|tests/structure/(sharing|structure_test|runner_test)\.py|tests/releases/programs/\w+/")
+                    r"|tests/structure/(sharing|structure_test|runner_test)\.py|tests/releases/programs/[^/]+/")
 COPIES = {
     r"def _?wait_until\(": "use harness.wait_until",
     r"def _?free_(base_)?(ports?|address)\(": "use harness.free_ports",

@@ -3085,7 +3085,7 @@ type ListTasksRequest struct {
 	PageToken string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Default: linearizable.
 	Consistency ReadConsistency `protobuf:"varint,6,opt,name=consistency,proto3,enum=fila.v1.ReadConsistency" json:"consistency,omitempty"`
-	// For programs written against release ffd9fe8; new ones use `filter`. It can only be TASK_STATE_DEAD, without a filter.
+	// For programs of the first release; new ones use `filter`. It can only be TASK_STATE_DEAD, without a filter.
 	State TaskState `protobuf:"varint,7,opt,name=state,proto3,enum=fila.v1.TaskState" json:"state,omitempty"`
 	// Include the start of each payload, as text.
 	WithPreview bool `protobuf:"varint,8,opt,name=with_preview,json=withPreview,proto3" json:"with_preview,omitempty"`

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A revoked task never runs, with real workers on real nodes. Needs a build.
 
-The workers here hear no broadcasts, unless a test says so. Upgrade and UpgradeFrom0eaba79 build a release, so they run
+The workers here hear no broadcasts, unless a test says so. Upgrade and UpgradeFrom0_3 build a release, so they run
 only if they are named.
 """
 
@@ -290,9 +290,9 @@ class Upgrade(OnARelease):
         self.assertEqual(shop.notes("unwanted"), [])
 
 
-class UpgradeFrom0eaba79(OnARelease):
+class UpgradeFrom0_3(OnARelease):
     def test_revokes_hold_once_the_last_node_is_new_also_for_tasks_from_before(self):
-        cluster, shop = self.start("0eaba79")
+        cluster, shop = self.start("0.3.0")
         worker, unwanted, _ = shop.fill("prefork")
 
         def warnings_of_revoke(task_id):

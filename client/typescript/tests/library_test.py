@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The TypeScript package on real nodes: its checks, the guide, a proxy and a rolling upgrade. Needs a build.
 
-tests/behaviour has what it shares with the other clients. Upgrade and UpgradeFrom0eaba79 build a release, so they run
+tests/behaviour has what it shares with the other clients. Upgrade and UpgradeFrom0_3 build a release, so they run
 only if they are named.
 """
 
@@ -131,10 +131,10 @@ class Upgrade(UnderLoad):
         self.finish()
 
 
-class UpgradeFrom0eaba79(Upgrade):
+class UpgradeFrom0_3(Upgrade):
     """Its nodes name no HTTP addresses, and take no batch for several queues."""
 
-    release = "0eaba79"
+    release = "0.3.0"
 
 
 if __name__ == "__main__":

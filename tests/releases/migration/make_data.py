@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Makes format1.tar.xz with the filad of release ffd9fe8. Usage: make_data.py FILAD OUTPUT
+"""Makes format1.tar.xz with the filad of the first release. Usage: make_data.py FILAD OUTPUT
 
 busy/1..3    a cluster that was killed under a random load; its nodes last flushed at different indexes
 flushed/N    stores of that cluster, from earlier stops

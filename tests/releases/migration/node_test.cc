@@ -1,4 +1,4 @@
-// Real filad processes start on the data of release ffd9fe8.
+// Real filad processes start on the data of the first release.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sys/mount.h>

@@ -1,4 +1,4 @@
-// The data of release ffd9fe8 in format1.tar.xz (see make_data.py), and what the tests do with it.
+// The data of the first release in format1.tar.xz (see make_data.py), and what the tests do with it.
 #ifndef FILA_TESTS_RELEASES_MIGRATION_OLD_DATA_H_
 #define FILA_TESTS_RELEASES_MIGRATION_OLD_DATA_H_
 

@@ -125,20 +125,20 @@ void ExpectStoresOf(const std::string& release, char format, const std::set<char
   }
 }
 
-TEST(MigrationSteps, TheStoresOfAae15b6HaveFormat6AndItsNewRows) {
-  ExpectStoresOf("aae15b6", 6, {'G', 'I', 'J', 'K', 'c', 'n', 's', 'u'});  // lanes, schedules, sets and suspects
+TEST(MigrationSteps, TheStoresOf0_2HaveFormat6AndItsNewRows) {
+  ExpectStoresOf("0.2.0", 6, {'G', 'I', 'J', 'K', 'c', 'n', 's', 'u'});  // lanes, schedules, sets and suspects
 }
 
-TEST(MigrationSteps, TheStoresOf0eaba79HaveFormat7AndItsNewRows) {
-  ExpectStoresOf("0eaba79", 7, {'g', 'h', 'k'});  // groups and replace keys
+TEST(MigrationSteps, TheStoresOf0_3HaveFormat7AndItsNewRows) {
+  ExpectStoresOf("0.3.0", 7, {'g', 'h', 'k'});  // groups and replace keys
 }
 
-TEST(MigrationSteps, TheStoresOf40540e68HaveFormat8AndItsNewRows) {
+TEST(MigrationSteps, TheStoresOf0_4HaveFormat8AndItsNewRows) {
   // Stack traces, the history, delivered keys, revokes and tasks that keep coming back.
-  ExpectStoresOf("40540e68", 8, {'a', 'd', 'i', 'j', 'l', 'o', 'v', 'r'});
+  ExpectStoresOf("0.4.0", 8, {'a', 'd', 'i', 'j', 'l', 'o', 'v', 'r'});
 }
 
-TEST(MigrationSteps, TheStoresOf2a00ce77HaveFormat9AndItsRefusals) { ExpectStoresOf("2a00ce77", 9, {'Y'}); }
+TEST(MigrationSteps, TheStoresOf0_5HaveFormat9AndItsRefusals) { ExpectStoresOf("0.5.0", 9, {'Y'}); }
 
 // Node 1 flushed halfway through the log, and node 3 near its end, for a backup. So the nodes of a mixed cluster agree.
 void ExpectSameRowsFromTheLogOf(const std::string& release) {
@@ -156,10 +156,10 @@ void ExpectSameRowsFromTheLogOf(const std::string& release) {
   }
 }
 
-TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAsAae15b6) { ExpectSameRowsFromTheLogOf("aae15b6"); }
-TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs0eaba79) { ExpectSameRowsFromTheLogOf("0eaba79"); }
-TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs40540e68) { ExpectSameRowsFromTheLogOf("40540e68"); }
-TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs2a00ce77) { ExpectSameRowsFromTheLogOf("2a00ce77"); }
+TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs0_2) { ExpectSameRowsFromTheLogOf("0.2.0"); }
+TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs0_3) { ExpectSameRowsFromTheLogOf("0.3.0"); }
+TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs0_4) { ExpectSameRowsFromTheLogOf("0.4.0"); }
+TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs0_5) { ExpectSameRowsFromTheLogOf("0.5.0"); }
 
 // The order in which a batch changes its queues is part of the keys of their ended tasks.
 TEST(MigrationSteps, AnOldRedriveThatFindsNothingChangesNoRow) {

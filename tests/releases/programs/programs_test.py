@@ -12,7 +12,6 @@ Django 5.2 and django-tasks.
 
 import argparse
 import functools
-import json
 import os
 import pathlib
 import shutil
@@ -85,16 +84,16 @@ def run_program(program, tree, cluster, json_port):
 
 
 def main():
-    listed = [release["name"] for release in json.loads((HERE.parent / "releases.json").read_text())]
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--release", choices=listed, help="run only the programs of this release")
+    parser.add_argument("--release", help="run only the programs of this release")
     parser.add_argument("--tree", type=pathlib.Path, default=TOP,
                         help="the checkout whose build/release/bin and client packages to use")
     parser.add_argument("programs", nargs="*", help="with --release: run only these, such as stubs")
     options = parser.parse_args()
     tree = options.tree.resolve()
+    words = [options.release] if options.release else ["earlier", "last"]
     codes = []
-    for release in [options.release] if options.release else listed:
+    for release in output_of(HERE.parent / "build-release.sh", "--names", *words).split():
         cluster, json_port = Cluster(flags=("--max_attempts", "2"), programs=programs_of(tree)), free_ports(1)
         tests = {f"Programs/{release}.exist": functools.partial(has_programs, release)}
         tests |= {f"Programs/{release}.{path.stem}": functools.partial(run_program, path, tree, cluster, json_port)

@@ -1,4 +1,4 @@
-// Logs of release 0eaba79 must lead to the same rows as they did there, whatever later rules say.
+// Logs of release 0.3.0 must lead to the same rows as they did there, whatever later rules say.
 #include <gtest/gtest.h>
 
 #include <random>

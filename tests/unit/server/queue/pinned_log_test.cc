@@ -27,17 +27,17 @@ struct Pin {
 
 // To pin a release, compile this test with its server/queue and protos, without the lines that name what it lacks.
 // `rows` and `results` come from the release that is named. So does `work`, from version 6 on; before that, from
-// 40540e68. Never change those. `rest` binds no other node, so you can update it, and the pins without a release.
+// 0.4.0. Never change those. `rest` binds no other node, so you can update it, and the pins without a release.
 // The first release had another format, so version 2 is pinned as the later ones apply it (first_release.h).
 constexpr Pin kPins[] = {
-    {1, 0xfe218c684b6b8f5a, 0xf6609b2170e74ebb, 0x7990b51680c6c50d, 0x8e3bf45a96048347},  // 1c5c0f4
-    {2, 0x3663218ea8301c7e, 0x9e365475fdecf968, 0x35493caf2f375e9b, 0x48b9c14140366566},  // aae15b6
-    {3, 0x876479d5fb6c2f6b, 0x841a68398e15e855, 0xe6b39efc56db9bee, 0xae42824a92a31f1b},  // 1c5c0f4
-    {4, 0x6afcae67f6187bc1, 0xc026aabfd6b4fdc4, 0x8a90e7a2fa76733c, 0x103c011e637aadbc},  // 1c5c0f4
-    {5, 0x95d9c770b2d34b0a, 0x482c85af981c295e, 0xb826cbbeee2a7b4c, 0xbca1383f17a1b56a},  // aae15b6
-    {6, 0xd5731777e6e76295, 0x125d29daec5ef7a3, 0x896178248d6dd2e7, 0xadf845c48c9c7a8c},  // 0eaba79
-    {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 40540e68
-    {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 2a00ce77
+    {1, 0xfe218c684b6b8f5a, 0xf6609b2170e74ebb, 0x7990b51680c6c50d, 0x8e3bf45a96048347},  // 0.1.0
+    {2, 0x3663218ea8301c7e, 0x9e365475fdecf968, 0x35493caf2f375e9b, 0x48b9c14140366566},  // 0.2.0
+    {3, 0x876479d5fb6c2f6b, 0x841a68398e15e855, 0xe6b39efc56db9bee, 0xae42824a92a31f1b},  // 0.1.0
+    {4, 0x6afcae67f6187bc1, 0xc026aabfd6b4fdc4, 0x8a90e7a2fa76733c, 0x103c011e637aadbc},  // 0.1.0
+    {5, 0x95d9c770b2d34b0a, 0x482c85af981c295e, 0xb826cbbeee2a7b4c, 0xbca1383f17a1b56a},  // 0.2.0
+    {6, 0xd5731777e6e76295, 0x125d29daec5ef7a3, 0x896178248d6dd2e7, 0xadf845c48c9c7a8c},  // 0.3.0
+    {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 0.4.0
+    {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 0.5.0
     {9, 0x8c2bf3018a8aa72f, 0xe8fb0b13f9a8af37, 0xc9c7d410e257772b, 0xb91f578ef067eed9},
     {0, 0x389971cb1546cb60, 0x617d58baff2b596e, 0xaf46f118574aba34, 0x3773a120b4c3fe75},
 };
