@@ -14,7 +14,7 @@ import time
 import urllib.parse
 import urllib.request
 
-sys.path.append(f"{sys.path[0]}/..")
+sys.path.append(f"{sys.path[0]}/../..")
 
 from harness import free_ports, http, named, need, output_of, run, wait_until
 from harness.cluster import Cluster, caller
