@@ -171,7 +171,7 @@ def typescript(_: list[pathlib.Path]) -> str:
 def outdated_typescript(built: str) -> str:
     """The compiled package is committed, so that npm can install it without a compiler."""
     own, top = (pathlib.Path(folder, "package.json").read_text() for folder in ("client/typescript", "."))
-    if top.replace("client/typescript/", "") != own:
+    if re.sub(r'  "//": .*\n', "", top, count=1).replace("client/typescript/", "") != own:
         found = "package.json differs from client/typescript/package.json\n"
     elif subprocess.check_output(["tsc", "--version"], text=True).startswith("Version 4.8."):
         found = problems_of(["diff", "--recursive", "--brief", built, "client/typescript/dist"])

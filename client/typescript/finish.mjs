@@ -26,4 +26,6 @@ load("${entry}");`];
 writeFileSync("dist/node/keeper_code.js", `exports.KEEPER_CODE = ${JSON.stringify(linked("./keeper_thread.js"), null, 1)}.join("");\n`);
 writeFileSync("dist/web/keeper_code.js", 'export {KEEPER_CODE} from "../node/keeper_code.js";\n');
 writeFileSync("dist/web/package.json", '{"type": "module"}\n');
-process.stdout.write(readFileSync("package.json", "utf8").replace(/\bdist\b/g, "client/typescript/dist"));
+const notice = "Don't edit: client/typescript/build.sh --update writes this file, for npm's installs from a git URL.";
+process.stdout.write(readFileSync("package.json", "utf8").replace(/\bdist\b/g, "client/typescript/dist")
+  .replace("{\n", `{\n  "//": "${notice}",\n`));
