@@ -89,7 +89,8 @@ std::string ConfigTemplate() {
   std::string text =
       "# Every setting of a node with its default. Use this file with filad --config FILE.\n"
       "# Flags override environment variables (FILA_PORT for port), which override this file.\n"
-      "# filad --print-config shows the values in effect and where each one comes from.\n";
+      "# filad --print-config shows the values in effect and where each one comes from.\n"
+      "# Edit only a copy: the test SettingsFiles writes this file from server/settings/setting_table.cc.\n";
   for (const NodeSetting& setting : NodeSettings()) {
     absl::StrAppend(&text, "\n", Comment(setting.help), "#", setting.name, " = ", TomlValue(setting, config), "\n");
   }
@@ -98,6 +99,7 @@ std::string ConfigTemplate() {
 
 std::string SettingsDocument() {
   std::string text =
+      "<!-- Don't edit: the test SettingsFiles writes this page from server/settings/setting_table.cc. -->\n\n"
       "# Settings of a node\n\n"
       "Set them as flags (`filad --port 50051`), as environment variables (`FILA_PORT=50051`), or in the file that\n"
       "`--config` or `FILA_CONFIG` names; [docker/fila.toml](../../docker/fila.toml) is a template. Flags override\n"
