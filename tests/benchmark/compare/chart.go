@@ -84,6 +84,7 @@ func drawChart(results []*result) string {
 
 	var svg strings.Builder
 	draw := func(format string, values ...any) { fmt.Fprintf(&svg, format+"\n", values...) }
+	draw(`<!-- Don't edit: tests/benchmark/compare/run draws this chart. -->`)
 	draw(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%d" height="%d" role="img">`, chartWidth, chartHeight, chartWidth, chartHeight)
 	draw(`<title>Enqueue throughput and latency; further right and further down is better</title>`)
 	svg.WriteString(chartStyle)

@@ -17,7 +17,8 @@ LEFT, WIDTH, PANEL, HEIGHT = 60, 620, 105, 65
 def draw(panels: dict[str, list[float]], step_seconds: int) -> str:
     """Each panel has a title, and a value for the end of each step."""
     bottom = PANEL * len(panels)
-    svg = [f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {LEFT + WIDTH + 30} {bottom + 30}">', STYLE,
+    svg = ["<!-- Don't edit: tests/benchmark/service.py draws this chart. -->",
+           f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {LEFT + WIDTH + 30} {bottom + 30}">', STYLE,
            '<rect class="background" width="100%" height="100%"/>']
     for number, (title, values) in enumerate(panels.items(), 1):
         floor, most = number * PANEL, max(values) or 1
