@@ -117,6 +117,28 @@ void Roll(MixedCluster* cluster, const Loads& loads, const Build& build, const s
   }
 }
 
+// The nodes that get this build, then the release again, and then this build for good.
+struct RollingOrder {
+  std::vector<int> up;
+  std::vector<int> back;
+  std::vector<int> up_again;
+};
+
+// No call may fail on the way. `cluster` runs `release`, which is 0.2.0 or a later one.
+void RollUpAndBack(MixedCluster* cluster, const std::string& release, const RollingOrder& order) {
+  const Build previous = Release(release);
+  ASSERT_NE(previous.version, ThisBuild().version);
+  ASSERT_TRUE(cluster->WaitUntilWhole());
+  Loads loads(*cluster);
+  loads.AddWorkflows(release);
+  ASSERT_TRUE(loads.WaitForProgress());
+  ASSERT_NO_FATAL_FAILURE(Roll(cluster, loads, ThisBuild(), order.up));
+  ASSERT_NO_FATAL_FAILURE(Roll(cluster, loads, previous, order.back));
+  ASSERT_NO_FATAL_FAILURE(Roll(cluster, loads, ThisBuild(), order.up_again));
+  loads.Finish();
+  cluster->ExpectSameStates();
+}
+
 void ExpectVersionsThroughARelay(const Build& release) {
   MixedCluster cluster(release, ClusterLinks::kProxied);
   ASSERT_TRUE(cluster.WaitUntilWhole());
@@ -140,18 +162,8 @@ void ExpectDataRefused(MixedCluster* cluster, const Build& release) {
 }
 
 TEST(From0_2, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
-  const Build previous = Release("0.2.0");
-  ASSERT_NE(previous.version, ThisBuild().version);
-  MixedCluster cluster(previous);
-  ASSERT_TRUE(cluster.WaitUntilWhole());
-  Loads loads(cluster);
-  loads.AddWorkflows("0.2.0");
-  ASSERT_TRUE(loads.WaitForProgress());
-  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {1, 2}));
-  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, previous, {1, 2}));
-  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {3, 1, 2}));
-  loads.Finish();
-  cluster.ExpectSameStates();
+  MixedCluster cluster(Release("0.2.0"));
+  RollUpAndBack(&cluster, "0.2.0", {.up = {1, 2}, .back = {1, 2}, .up_again = {3, 1, 2}});
 }
 
 TEST(From0_2, NewRulesWaitForTheLastNodeAndThenTheReleaseRefusesTheData) {
@@ -346,18 +358,8 @@ TEST(From0_2, SnoozesGroupsKeysAndNestedSetsWaitForTheLastNodeEvenIfItIsDown) {
 TEST(From0_2, StatusShowsVersionsThroughARelay) { ExpectVersionsThroughARelay(Release("0.2.0")); }
 
 TEST(From0_3, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
-  const Build previous = Release("0.3.0");
-  ASSERT_NE(previous.version, ThisBuild().version);
-  MixedCluster cluster(previous);
-  ASSERT_TRUE(cluster.WaitUntilWhole());
-  Loads loads(cluster);
-  loads.AddWorkflows("0.3.0");
-  ASSERT_TRUE(loads.WaitForProgress());
-  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {1, 2}));
-  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, previous, {1}));
-  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {3, 1}));
-  loads.Finish();
-  cluster.ExpectSameStates();
+  MixedCluster cluster(Release("0.3.0"));
+  RollUpAndBack(&cluster, "0.3.0", {.up = {1, 2}, .back = {1}, .up_again = {3, 1}});
 }
 
 // Node 3 accepts every feature that 0.3.0 added for clients. It must lead, because `fila` calls the leader.
@@ -636,17 +638,8 @@ TEST(From0_3, ItsImageFromBeforeTheGrowthErasesNothing) {
 // CI runs this, so only one node goes back.
 void ExpectNoCallToFailOnTheWayUpOrBack(const std::string& release) {
   const Build previous = Release(release);
-  ASSERT_NE(previous.version, ThisBuild().version);
   MixedCluster cluster(previous);
-  ASSERT_TRUE(cluster.WaitUntilWhole());
-  Loads loads(cluster);
-  loads.AddWorkflows(release);
-  ASSERT_TRUE(loads.WaitForProgress());
-  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {1, 3}));
-  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, previous, {1}));
-  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {2, 1}));
-  loads.Finish();
-  cluster.ExpectSameStates();
+  ASSERT_NO_FATAL_FAILURE(RollUpAndBack(&cluster, release, {.up = {1, 3}, .back = {1}, .up_again = {2, 1}}));
   ExpectDataRefused(&cluster, previous);
 }
 
