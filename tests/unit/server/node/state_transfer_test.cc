@@ -247,19 +247,26 @@ TEST_F(StateTransferTest, AReceiverThatTakesNothingLosesItsCopy) {
   EXPECT_FALSE(copied.ok());
 }
 
+// Starts a copy on another thread, and returns once its first part has come.
+std::future<absl::Status> CopyPastItsFirstPart(transport::StateClient* client) {
+  const auto begun = std::make_shared<std::promise<void>>();
+  const std::future<void> first_part = begun->get_future();
+  std::future<absl::Status> ended = std::async(std::launch::async, [client, begun] {
+    bool first = true;
+    return client->Copy(kGiver, kCluster, [&](const peer::v1::CopyStateResponse&) {
+      if (std::exchange(first, false)) begun->set_value();
+      return absl::OkStatus();
+    });
+  });
+  first_part.wait();
+  return ended;
+}
+
 TEST_F(StateTransferTest, AGiverThatStopsEndsItsCopies) {
   EndlessGiver giver;
   GivingServer server(&giver);
   const auto client = server.Client();
-  std::promise<void> begun;
-  bool first = true;
-  std::future<absl::Status> ended = std::async(std::launch::async, [&] {
-    return client->Copy(kGiver, kCluster, [&](const peer::v1::CopyStateResponse&) {
-      if (std::exchange(first, false)) begun.set_value();
-      return absl::OkStatus();
-    });
-  });
-  begun.get_future().wait();
+  std::future<absl::Status> ended = CopyPastItsFirstPart(client.get());
   server.Stop();
   EXPECT_FALSE(ended.get().ok());
 }
@@ -268,15 +275,7 @@ TEST_F(StateTransferTest, AReceiverThatStopsEndsItsCopy) {
   EndlessGiver giver;
   GivingServer server(&giver);
   const auto client = server.Client();
-  std::promise<void> begun;
-  bool first = true;
-  std::future<absl::Status> ended = std::async(std::launch::async, [&] {
-    return client->Copy(kGiver, kCluster, [&](const peer::v1::CopyStateResponse&) {
-      if (std::exchange(first, false)) begun.set_value();
-      return absl::OkStatus();
-    });
-  });
-  begun.get_future().wait();
+  std::future<absl::Status> ended = CopyPastItsFirstPart(client.get());
   client->Stop();
   EXPECT_FALSE(ended.get().ok());
   EXPECT_FALSE(client->Copy(kGiver, kCluster, [](const auto&) { return absl::OkStatus(); }).ok());
