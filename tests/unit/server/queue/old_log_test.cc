@@ -1,4 +1,6 @@
 // Logs of release 0.3.0 must lead to the same rows as they did there, whatever later rules say.
+// Unlike version 6 in pinned_log_test.cc, these change a queue's rate from one limit to another, and use rates whose
+// deliveries from the queue are no whole number of microseconds apart.
 #include <gtest/gtest.h>
 
 #include <random>
