@@ -484,7 +484,8 @@ int AwaitResult(const Common& common, const EnqueueSettings& settings, Console& 
                   << std::endl;
     }
     if (common.format == Format::kJson) return kExitDone;
-    const absl::Status written = Write(console.out, DataForOut(console, ended->result()));
+    const bool ends_line = console.out_is_terminal && !ended->result().empty() && !ended->result().ends_with('\n');
+    const absl::Status written = Write(console.out, DataForOut(console, ended->result()) + (ends_line ? "\n" : ""));
     if (written.ok()) return kExitDone;
     console.err << "fila: enqueue: " << written.message() << "; " << name << " is done" << std::endl;
     return kExitFailed;
