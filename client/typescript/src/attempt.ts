@@ -7,7 +7,7 @@ import {Content, contentField, contentIn, decode, durationOf, encode, Format, fo
 import {Leased, Nack, NEXT_REFUSED, Outcome, Report} from "./keeper_messages.js";
 import type {Complain} from "./options.js";
 import {retryDelay} from "./policy.js";
-import {stackOf, summaryOf} from "./reasons.js";
+import {familyOf, stackOf, summaryOf} from "./reasons.js";
 import {checkedTask, messageOf, NewTask} from "./tasks.js";
 import {after, cancel, now, Timer} from "./timers.js";
 
@@ -169,8 +169,8 @@ export class Attempt implements ResumableTask {
   }
 
   failed(thrown: unknown): Outcome {
-    // Node's own functions wrap the reason of a signal.
-    const stop = this.stopping ? this.stoppingSignal.reason : undefined, error = stop && Object(thrown).cause === stop ? stop : thrown;
+    // Node's own functions wrap the reason of a signal, and a handler may wrap that error again.
+    const stop = this.stopping ? this.stoppingSignal.reason : undefined, error = stop && familyOf(thrown).includes(stop) ? stop : thrown;
     const mistake = mistakes.get(error as object);
     if (mistake) this.#around.complain(mistake);
     const chosen = error instanceof Snooze || error instanceof Retry || error instanceof Reject;

@@ -42,7 +42,7 @@ function innerOf(error: unknown): unknown[] {
 }
 
 /** The error first, and then all that it contains. They can form a cycle. */
-function familyOf(error: unknown): unknown[] {
+export function familyOf(error: unknown): unknown[] {
   const family = new Set([error]);
   for (const each of family) if (family.size < ERRORS_MOST) innerOf(each).forEach((inner) => family.add(inner));
   return [...family];

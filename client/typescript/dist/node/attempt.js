@@ -138,8 +138,8 @@ class Attempt {
         return { kind: "done", token: this.#leased.lease_token, progress: this.#report, result, next };
     }
     failed(thrown) {
-        // Node's own functions wrap the reason of a signal.
-        const stop = this.stopping ? this.stoppingSignal.reason : undefined, error = stop && Object(thrown).cause === stop ? stop : thrown;
+        // Node's own functions wrap the reason of a signal, and a handler may wrap that error again.
+        const stop = this.stopping ? this.stoppingSignal.reason : undefined, error = stop && (0, reasons_js_1.familyOf)(thrown).includes(stop) ? stop : thrown;
         const mistake = delivery_js_1.mistakes.get(error);
         if (mistake)
             this.#around.complain(mistake);

@@ -5,3 +5,5 @@
 export declare function summaryOf(error: unknown): string;
 /** With its causes, but without other properties, where clients of HTTP keep their secrets. */
 export declare function stackOf(error: unknown): string;
+/** The error first, and then all that it contains. They can form a cycle. */
+export declare function familyOf(error: unknown): unknown[];

@@ -1,7 +1,7 @@
 "use strict";
 // Describes what a handler has thrown, which can be anything. Errors of other realms are no instances of Error.
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.stackOf = exports.summaryOf = void 0;
+exports.familyOf = exports.stackOf = exports.summaryOf = void 0;
 const node_util_1 = require("node:util");
 const ERRORS_MOST = 64, STACKS_MOST = 8;
 const FIRST_WORDS = 8, LAST_WORDS = 4, OUTER_BYTES = 128;
@@ -51,6 +51,7 @@ function familyOf(error) {
             innerOf(each).forEach((inner) => family.add(inner));
     return [...family];
 }
+exports.familyOf = familyOf;
 function lineOf(error) {
     const { name, message, code } = Object(error);
     if (typeof message !== "string")

@@ -3,7 +3,7 @@ import { mistakes, Reject, Retry, Snooze } from "./delivery.js";
 import { contentField, contentIn, decode, durationOf, encode, forPeople } from "./encoding.js";
 import { NEXT_REFUSED } from "./keeper_messages.js";
 import { retryDelay } from "./policy.js";
-import { stackOf, summaryOf } from "./reasons.js";
+import { familyOf, stackOf, summaryOf } from "./reasons.js";
 import { checkedTask, messageOf } from "./tasks.js";
 import { after, cancel, now } from "./timers.js";
 const RESULT_BYTES = 64 << 10;
@@ -126,7 +126,7 @@ export class Attempt {
         return { kind: "done", token: this.#leased.lease_token, progress: this.#report, result, next };
     }
     failed(thrown) {
-        const stop = this.stopping ? this.stoppingSignal.reason : undefined, error = stop && Object(thrown).cause === stop ? stop : thrown;
+        const stop = this.stopping ? this.stoppingSignal.reason : undefined, error = stop && familyOf(thrown).includes(stop) ? stop : thrown;
         const mistake = mistakes.get(error);
         if (mistake)
             this.#around.complain(mistake);

@@ -32,7 +32,7 @@ function innerOf(error) {
     const { cause, errors } = Object(error), all = [cause, ...Array.isArray(errors) ? errors.slice(0, ERRORS_MOST) : []];
     return all.filter((each) => typeof each === "string" || typeof each?.message === "string");
 }
-function familyOf(error) {
+export function familyOf(error) {
     const family = new Set([error]);
     for (const each of family)
         if (family.size < ERRORS_MOST)
