@@ -3,6 +3,7 @@
 
 import base64
 import json
+import os
 import resource
 import subprocess
 import sys
@@ -273,6 +274,17 @@ class OthersText(Case):
         self.assertEqual(self.on_queue(*add, "--wait")[1], self.TEXT)
         self.on_queue("enqueue", self.TEXT)
         self.assertEqual(self.on_queue("work")[1], f"{self.TEXT}\nack sent\n")
+
+    def test_ends_its_line_on_a_terminal(self):
+        add = ("enqueue", "--task-id", "a", "done")
+        self.on_queue(*add)
+        self.on_queue("work", "--exec", "cat")
+        screen, terminal = os.openpty()
+        with open(screen, "rb", buffering=0) as shown, open(terminal, "wb", buffering=0) as output:
+            subprocess.run([PROGRAMS / "fila", *add, "--queue", self.queue, "--wait"], env=NODES.environment,
+                           stdout=output, stderr=subprocess.DEVNULL, check=True)
+            output.write(b"$ \n")
+            self.assertEqual(shown.readline(), b"done\r\n")
 
     def test_stays_as_it_is_if_it_is_ordinary(self):
         ordinary = "ação 漢字 שלום\u200f می\u200cروم 👩\u200d🚀 ❤\ufe0f 1\u202f000 ‧ a\\b"

@@ -88,6 +88,18 @@ class SettingsFiles(Case):
         self.assertEqual(len(tomllib.loads(EVERYTHING)["queues"]["mail.eu"]), len(settings["properties"]) + 2,
                          "a key for each setting, a burst and the groups")
 
+    def test_each_of_many_queues_is_compared_with_its_own_settings(self):
+        c = self.own_cluster()
+        text = "".join(f"[queues.q{n}]\nmax_leased = {n}\n[queues.q{n}.groups.g{n}]\nmax_leased = {n}\n"
+                       for n in range(1, 80))
+        self.assertEqual(self.apply(text).returncode, 0)
+        self.assertEqual({name: (queue["max_leased"], queue["groups"]) for name, queue in self.exported()["queues"].items()},
+                         {f"q{n}": (n, {f"g{n}": {"max_leased": n}}) for n in range(1, 80)})
+        c.fila("queue", "delete", "q40")
+        c.fila("group", "reset", "q77", "g77")
+        self.assertEqual(re.findall(r"(?m)^\w+ \[.*", self.apply(text).stdout),
+                         ["create [queues.q40]", "change [queues.q40.groups.g40]", "change [queues.q77.groups.g77]"])
+
     def test_only_prune_removes_and_nothing_ends_a_pause_or_a_task(self):
         c = self.own_cluster()
         self.apply(EVERYTHING)
