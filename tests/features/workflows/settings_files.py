@@ -93,7 +93,8 @@ class SettingsFiles(Case):
         text = "".join(f"[queues.q{n}]\nmax_leased = {n}\n[queues.q{n}.groups.g{n}]\nmax_leased = {n}\n"
                        for n in range(1, 80))
         self.assertEqual(self.apply(text).returncode, 0)
-        self.assertEqual({name: (queue["max_leased"], queue["groups"]) for name, queue in self.exported()["queues"].items()},
+        queues = self.exported()["queues"]
+        self.assertEqual({name: (queue["max_leased"], queue["groups"]) for name, queue in queues.items()},
                          {f"q{n}": (n, {f"g{n}": {"max_leased": n}}) for n in range(1, 80)})
         c.fila("queue", "delete", "q40")
         c.fila("group", "reset", "q77", "g77")
