@@ -14,7 +14,7 @@ from history import Causes, History  # noqa: F401
 from insight import Insight  # noqa: F401
 from leftovers import Leftovers  # noqa: F401
 from limits import Limits  # noqa: F401
-from listings import Groups, Previews  # noqa: F401
+from listings import Groups, Previews, Schedules  # noqa: F401
 from outage import BrokenQueues, DownSince, Outage  # noqa: F401
 from sets import Sets, SetsAndFaults  # noqa: F401
 from settings_files import SettingsFiles  # noqa: F401
