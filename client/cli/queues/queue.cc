@@ -79,6 +79,13 @@ std::string OldestTable(const v1::GetQueueStatsResponse& stats) {
   return Table(rows, Numbers::kLeft) + "\n";
 }
 
+std::string SizeLines(const v1::GetQueueStatsResponse& stats) {
+  std::string text = absl::StrCat("with ", NumberOf(stats.bytes(), "byte"), " of payloads and headers\n");
+  if (stats.kept() == 0) return text;
+  return absl::StrCat(text, "its history has ", NumberOf(stats.kept(), "ended task"), ", in ",
+                      NumberOf(stats.kept_bytes(), "byte"), "\n");
+}
+
 std::string RetriesLine(const v1::GetQueueStatsResponse& stats) {
   if (stats.retrying_delayed() == 0) return "";
   return absl::StrCat("retries are ", stats.retrying_delayed(),
@@ -94,10 +101,7 @@ int RunQueueStats(const Common& common, const std::string& queue, Console& conso
   if (common.format == Format::kJson) {
     console.out << Print(ToJson(*stats)) << std::endl;
   } else {
-    console.out << Table({Headings(), Row(*stats)}) << "with " << NumberOf(stats->bytes(), "byte") << " of payloads and headers\n"
-                << (stats->kept() == 0 ? ""
-                                       : absl::StrCat("its history has ", NumberOf(stats->kept(), "ended task"), ", in ", NumberOf(stats->kept_bytes(), "byte"), "\n"))
-                << RetriesLine(*stats) << "\n"
+    console.out << Table({Headings(), Row(*stats)}) << SizeLines(*stats) << RetriesLine(*stats) << "\n"
                 << OldestTable(*stats) << SettingsTable(stats->settings()) << std::flush;
   }
   return kExitDone;
