@@ -81,7 +81,7 @@ LIBRARIES = {
     r"CLI/": ("server/settings/flags.cc", "client/"),
     r"toml\+\+/": ("server/settings/config_file.cc", "server/security/auth_file.cc", "client/cli/settings/keys.cc", "client/cli/settings/settings_file.cc"),
     r"openssl/": ("server/security/", "client/cpp/cluster/security.cc", "client/cli/post/webhook.cc", "client/cli/post/http_tls.cc",
-                  "server/http/tls_stream.h"),
+                  "server/http/tls_stream.h", "server/web/assets.cc"),
     r"curl/|brotli/|zlib\.h|zstd\.h": ("client/cli/post/",),
     r"libpq": ("client/cli/outbox/database.cc",),
     r"nlohmann/": ("client/", "server/gateway/legacy_message.cc", "server/connections/stream_meter.cc", "server/dashboard.cc", "server/rest/openapi.cc", "server/rest/json_value.cc"),
