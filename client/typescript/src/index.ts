@@ -1,6 +1,6 @@
 // The entry for Node: a client that also runs workers.
 
-import type {ResumableHandler} from "./delivery.js";
+import type {Handler, ResumableHandler} from "./delivery.js";
 import type {Connection} from "./keeper_messages.js";
 import {NodeTransport} from "./node_transport.js";
 import {CHECKED_LATER, FLAG, limitArguments} from "./options.js";
@@ -66,6 +66,9 @@ limitArguments(Client.prototype, {queue: 2, close: 0}, (client) => client.calls)
 
 export class Queue<Data = unknown, Result = unknown> extends PlainQueue<Data, Result> {
   /** Starts a worker, which runs until it is stopped. The handler's return value is the task's result. */
+  work(handler: ResumableHandler<Data, Result>, options?: WorkerOptions): Worker;
+  /** Spies and fakes take their types from this last form, so tests can call the handler with a plain Task. */
+  work(handler: Handler<Data, Result>, options?: WorkerOptions): Worker;
   work(handler: ResumableHandler<Data, Result>, options: WorkerOptions = {}): Worker {
     const client = this.client as Client;
     return new Worker(client, this, handler as ResumableHandler<unknown, unknown>, options);

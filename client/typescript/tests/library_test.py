@@ -60,8 +60,9 @@ class Guide(unittest.TestCase):
         wrong = blocks[0].replace("const receipt", "// @ts-expect-error\nmail.enqueue({too: 1});\nconst receipt")
         for number, block in enumerate([*blocks, wrong]):
             (FOLDER / f"guide{number}.mts").write_text(block)
+        (FOLDER / "doubles.mts").write_text((HERE / "doubles.mts").read_text())
         output_of("tsc", "--strict", "--skipLibCheck", "--target", "es2022", "--module", "nodenext", "--types", "node",
-                  *FOLDER.glob("guide*.mts"), cwd=FOLDER, seconds=600)
+                  "doubles.mts", *FOLDER.glob("guide*.mts"), cwd=FOLDER, seconds=600)
         cluster = self.enterContext(Cluster())
         for number, block in enumerate(blocks):
             printed = node(f"guide{number}.mjs", cluster=cluster)

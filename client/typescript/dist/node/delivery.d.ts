@@ -54,8 +54,15 @@ export interface ResumableTask<Data = unknown> extends Task<Data> {
     /** Aborts at that moment. If that makes the handler throw, as in fetch or a timer, the task is handed back. */
     readonly stoppingSignal: AbortSignal;
 }
-export declare type ResumableHandler<Data, Result> = (task: ResumableTask<Data>) => Result | Promise<Result>;
-export declare type Handler<Data, Result> = (task: Task<Data>) => Result | Promise<Result>;
+export interface ResumableHandler<Data, Result> {
+    (task: ResumableTask<Data>): Result | Promise<Result>;
+    /** Every function has this. With a property, the compiler lets a subclass override `work` for a plain Handler. */
+    readonly length: number;
+}
+/** Declared as a method, so that it can hold a ResumableHandler too. */
+export declare type Handler<Data, Result> = {
+    handle(task: Task<Data>): Result | Promise<Result>;
+}["handle"];
 /** Thrown by a handler to try the task again after so many milliseconds, instead of after the backoff. */
 export declare class Retry extends Error {
     readonly delay: number;

@@ -1,4 +1,4 @@
-import type { ResumableHandler } from "./delivery.js";
+import type { Handler, ResumableHandler } from "./delivery.js";
 import { Producer, ProducerOptions } from "./producer.js";
 import { Queue as PlainQueue, QueueOptions } from "./queue.js";
 import { Worker, WorkerOptions } from "./worker.js";
@@ -30,4 +30,6 @@ export declare class Client extends Producer {
 export declare class Queue<Data = unknown, Result = unknown> extends PlainQueue<Data, Result> {
     /** Starts a worker, which runs until it is stopped. The handler's return value is the task's result. */
     work(handler: ResumableHandler<Data, Result>, options?: WorkerOptions): Worker;
+    /** Spies and fakes take their types from this last form, so tests can call the handler with a plain Task. */
+    work(handler: Handler<Data, Result>, options?: WorkerOptions): Worker;
 }

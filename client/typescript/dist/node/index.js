@@ -60,7 +60,6 @@ class Client extends producer_js_1.Producer {
 exports.Client = Client;
 (0, options_js_1.limitArguments)(Client.prototype, { queue: 2, close: 0 }, (client) => client.calls);
 class Queue extends queue_js_1.Queue {
-    /** Starts a worker, which runs until it is stopped. The handler's return value is the task's result. */
     work(handler, options = {}) {
         const client = this.client;
         return new worker_js_1.Worker(client, this, handler, options);
