@@ -359,7 +359,7 @@ class _Shift:
             if _clock.now() >= min(task.leased_until, task.time_limit_at):
                 unbegun.append(task)  # after an outage, the cluster may still keep its lease
                 continue
-            vars(task)["_save"] = self._checkpoints.save
+            setattr(task, "_save", self._checkpoints.save)
             try:
                 self._running[task] = self.handlers.begin(task, starts)
             except WorkerStuck as error:

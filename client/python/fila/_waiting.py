@@ -72,7 +72,7 @@ def _run(client: Client, worker: Worker, task: Task) -> None:
     def save(_: Task, checkpoint: bytes) -> None:
         _checkpoints.check(task, client.call(_checkpoints.request_for(task, checkpoint, LEASE_SECONDS)))
 
-    vars(task)["_save"] = save
+    setattr(task, "_save", save)
     try:
         value = worker.handler(task)
         settlement = after_success(task, _awaited(value) if inspect.isawaitable(value) else value)

@@ -166,6 +166,8 @@ class FinishedSet:
 class Task(_Body):
     """A task that a worker has. Its lease is extended for as long as the handler runs."""
 
+    __slots__ = ("_save",)  # it leads to the whole worker, so vars(), asdict and copies must leave it out
+
     queue: str  # the queue that it came from
     id: str  # the same in every attempt
     payload: bytes = field(repr=False)  # as enqueued; `text` and `json()` decode it
@@ -196,7 +198,7 @@ class Task(_Body):
     _epilogue_only_logs: bool = field(default=False, init=False, repr=False)  # so it needs no slot of the worker
 
     def __getstate__(self) -> Dict[str, Any]:
-        return {**vars(self), "_epilogue": None, "_save": None}
+        return {**vars(self), "_epilogue": None}
 
     @property
     def lease_lost(self) -> bool:
@@ -237,7 +239,7 @@ class Task(_Body):
         if len(encoded) > _CHECKPOINT_BYTES:
             raise _arguments.invalid("the checkpoint", f"has {len(encoded)} bytes; the limit is {_CHECKPOINT_BYTES}",
                                      "CHECKPOINT_TOO_LARGE")
-        save = vars(self).get("_save")  # no field, because dataclasses.asdict would copy the whole worker
+        save = getattr(self, "_save", None)
         if save is None and self.lease_token:
             raise RuntimeError("a copy of a task can't save a checkpoint; use the one that the handler has got")
         saving = save(self, encoded) if save else None

@@ -2,8 +2,10 @@
 """The clients and workers against a real cluster, while nodes die and workers are stopped. Needs a build."""
 
 import asyncio
+import copy
 import os
 import pathlib
+import pickle
 import signal
 import socket
 import subprocess
@@ -210,6 +212,15 @@ class Handlers(WithCluster):
                 for node in 1, 2, 3:
                     CLUSTER.kill(node, signal.SIGCONT)
             self.assertEqual(self.client.wait(receipt, PATIENCE_SECONDS).text, "again")
+
+    def test_can_pickle_and_copy_the_attributes_of_their_task(self):
+        @fila.worker("copies")
+        def copies(task):
+            task.save_checkpoint(1)
+            return pickle.loads(pickle.dumps(vars(task)))["checkpoint"] + copy.deepcopy(task).checkpoint
+
+        self.start(copies)
+        self.assertEqual(self.client.wait(self.client.enqueue("copies", ""), 10).json(), 2)
 
     def test_that_hang_are_left_behind_after_the_grace(self):
         @fila.worker("hangs")
