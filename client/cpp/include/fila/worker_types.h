@@ -64,8 +64,8 @@ struct Verdict {
   }
   Verdict Then(std::string_view queue, TaskOrPayload task) && { return std::move(Then(queue, std::move(task))); }
 
-  // If your braces leave it out, the other fields in them decide: kNack if they describe a failure, otherwise kAck.
-  // A `delay` alone describes none, because programs write `Verdict v{.delay = …}; if (!ok) v.kind = kNack;`.
+  // If your braces leave it out, it is kAck, unless they have `reject`, or both a `reason` and a `delay`. One of those
+  // two says too little: programs write `{.reason = "sent before"}`, or `Verdict v{.delay = …}` and set `kind` later.
   Kind kind = kOmitted;
   std::string reason = {};                 // for a nack: why it failed, for people; empty: the worker fills it in
   absl::Duration delay = kAutomaticDelay;  // for a nack; the queue's retry_delay can make it longer
@@ -93,9 +93,7 @@ struct Verdict {
 
   bool InferKind() {
     if (kind != kOmitted) return false;
-    const bool produced = !result.empty() || !follow_ups.empty();
-    const bool failed = reject || (!produced && !(reason.empty() && stack_trace.empty()));
-    kind = failed ? Kind::kNack : Kind::kAck;
+    kind = reject || (!reason.empty() && delay != kAutomaticDelay) ? Kind::kNack : Kind::kAck;
     return true;
   }
 };

@@ -42,12 +42,12 @@ class Verdicts : public ::testing::Test {
 };
 
 TEST_F(Verdicts, WithoutAKindTheOtherFieldsDecide) {
-  for (const Verdict& failed :
-       {Verdict{.reject = true}, Verdict{.reason = "down"}, Verdict{.reason = "down", .delay = absl::Seconds(5)},
-        Verdict{.stack_trace = "here"}, Verdict{.reject = true, .result = "half"}}) {
+  for (const Verdict& failed : {Verdict{.reject = true}, Verdict{.reason = "down", .delay = absl::Seconds(5)},
+                                Verdict{.reject = true, .result = "half"}}) {
     EXPECT_EQ(failed.kind, Verdict::Kind::kNack);
   }
-  for (const Verdict& done : {Verdict{}, Verdict::Done("result"), Verdict{.reason = "cached", .result = "result"}}) {
+  for (const Verdict& done : {Verdict{}, Verdict::Done("result"), Verdict{.reason = "sent before"},
+                              Verdict{.reason = "cached", .result = "result"}}) {
     EXPECT_EQ(done.kind, Verdict::Kind::kAck);
   }
 }
