@@ -31,7 +31,8 @@ absl::Status ReadEnvironment(Options* options) {
   return security.status();
 }
 
-// An entry can be a list, as in FILA_SERVERS. One that we can't read still goes to gRPC, which knows more forms.
+// An entry can be a list, as in FILA_SERVERS. One that we can't read still goes to gRPC, which knows more forms,
+// such as a host without a port for 443. None of them is empty or has a space.
 absl::Status ReadServers(Options* options) {
   std::vector<std::string> servers;
   absl::Status problem;
@@ -39,7 +40,7 @@ absl::Status ReadServers(Options* options) {
   for (const std::string& given : options->servers) {
     const bool plain = CheckAddress(given).ok() || absl::StartsWith(given, "unix:");
     const absl::StatusOr<std::vector<std::string>> read = plain ? std::vector{given} : ParseServers(given);
-    usable = usable || read.ok();
+    usable = usable || read.ok() || (!given.empty() && given.find(' ') == std::string::npos);
     problem.Update(read.status());
     for (const std::string& server : read.value_or(std::vector{given})) servers.push_back(server);
   }

@@ -212,6 +212,12 @@ TEST_F(Flushing, ATypeThatConvertsToATaskIsNoPayload) {
   EXPECT_THAT(Added(), ElementsAre("the task"));
 }
 
+TEST_F(Flushing, AnAddressThatOnlyGrpcCanReadWorksWithAWarning) {
+  Client client(With({.servers = {"ipv4:" + node_.address()}}));
+  EXPECT_TRUE(client.Enqueue("q", "x").ok());
+  EXPECT_THAT(log_, ElementsAre(HasSubstr("servers: ")));
+}
+
 TEST_F(Flushing, BadOptionsFailEveryCall) {
   for (const Options& options : {With({.servers = {"no port"}}), With({.timeout = absl::ZeroDuration()})}) {
     Client client(options);
