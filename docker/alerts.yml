@@ -119,14 +119,23 @@ groups:
           summary: "one in a hundred entries takes {{ $value }} s or more to reach a majority. Check the nodes' disks, links and load"
           runbook: "docs/operate/troubleshooting.md#the-cluster-is-slow"
       - alert: FilaDiskLow
-        # To catch up, a node may need a second store. Nodes before 0.6.0 report only their free space.
+        # Nodes before 0.6.0 report only their free space.
         expr: >-
-          fila_disk_free_bytes < fila_disk_min_free_bytes + clamp_min(fila_store_bytes, 5e8)
+          fila_disk_free_bytes < fila_disk_min_free_bytes + 5e8
           or (fila_disk_free_bytes < 1e9 unless fila_store_bytes)
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} bytes of disk left: close to --min_free_disk, or too little for a second store. Enlarge the disk, or drain the largest queues"
+          summary: "{{ $labels.instance }} has {{ $value }} bytes of disk left, which is close to --min_free_disk. Enlarge the disk, or drain the largest queues"
+          runbook: "docs/operate/recovery.md#when-the-disk-is-full"
+      - alert: FilaDiskLow
+        expr: >-
+          fila_disk_free_bytes < fila_disk_min_free_bytes + fila_store_bytes
+          and fila_disk_free_bytes >= fila_disk_min_free_bytes + 5e8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} bytes of disk left: too little for the second store that it may need to catch up. Enlarge the disk, or drain the largest queues"
           runbook: "docs/operate/recovery.md#when-the-disk-is-full"
       - alert: FilaStoreDamaged
         expr: fila_store_damaged == 1 or increase(fila_store_repairs_total[1h]) > 0
