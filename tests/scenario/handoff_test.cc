@@ -58,6 +58,24 @@ TEST(Handoff, AnOutageCostsNeitherAnOnlyAttemptNorAShortRun) {
   EXPECT_EQ(PlayIdle(absl::Substitute(kStory, "attempts 5", 200)), "");
 }
 
+TEST(Handoff, ALeaseThatAnOutageHasUsedUpReachesNoWorker) {
+  constexpr char kStory[] = R"(
+    dequeue a at 3 wait 4000 lease $0
+    run 50
+    stall 1 100
+    stall 2 100
+    enqueue b t1 at 3 within 4000
+    run 20
+    kill 1
+    kill 2
+    run 1000
+    start 1 2
+    a got $1
+  )";
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 400, "nothing\ndequeue c at 3 wait 4000\nc got t1 attempt 2")), "");
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 4000, "t1 attempt 1")), "");
+}
+
 TEST(Handoff, AnOutageStartsNoTaskAfterItsTtl) {
   constexpr char kStory[] = R"(
     limit g ttl $0 at 3

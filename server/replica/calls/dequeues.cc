@@ -14,6 +14,14 @@ std::string LeaseBytes(const storage::v1::LeaseCommand& lease) {
   return command.SerializeAsString();
 }
 
+// Whether the leases have ended, so that other workers are about to get their tasks. Nobody else gets a last attempt.
+bool AreForOthers(const storage::v1::LeaseOutcome& leases, const Protocol& protocol, absl::Time now) {
+  return !leases.tasks().empty() &&
+         std::ranges::all_of(leases.tasks(), [&](const storage::v1::LeasedTaskOutcome& task) {
+           return !task.last_attempt() && protocol.AtClusterTime(task.deadline_us()) <= now;
+         });
+}
+
 }  // namespace
 
 // The caller no longer waits for tasks.
@@ -83,7 +91,12 @@ void ClientCalls::NoLongerAsked(Call& call) {
 
 void ClientCalls::FinishDequeue(Call& call, storage::v1::CommandResult& result, const queue::Hints& hints) {
   const std::string& queue = call.dequeue()->lease.queue();
+  const bool after_outage = call.dequeue()->asked_in_round != serving_round_;
   NoLongerAsked(call);
+  if (after_outage && AreForOthers(result.lease(), protocol_, now_.monotonic)) {
+    Release(result.lease());
+    return Answer(call, NothingReady());
+  }
   if (result.lease().tasks_size() > 0 || result.lease().passed_over()) {
     const bool unused = call.cancelled && !result.lease().passed_over();
     if (unused && !(call.origin == kNoNode && answered_.Gave(call.id, result.lease()))) Release(result.lease());
