@@ -28,6 +28,9 @@ export interface Surroundings {
   report(token: string, progress: Report): void;
 }
 
+const isChosen = (error: unknown): error is Snooze | Retry | Reject =>
+  error instanceof Snooze || error instanceof Retry || error instanceof Reject;
+
 export class Attempt implements ResumableTask {
   readonly queue: string;
   readonly id: string;
@@ -170,10 +173,11 @@ export class Attempt implements ResumableTask {
 
   failed(thrown: unknown): Outcome {
     // Node's own functions wrap the reason of a signal, and a handler may wrap that error again.
-    const stop = this.stopping ? this.stoppingSignal.reason : undefined, error = stop && familyOf(thrown).includes(stop) ? stop : thrown;
+    const stop = this.stopping && !isChosen(thrown) ? this.stoppingSignal.reason : undefined;
+    const error = stop && familyOf(thrown).includes(stop) ? stop : thrown;
     const mistake = mistakes.get(error as object);
     if (mistake) this.#around.complain(mistake);
-    const chosen = error instanceof Snooze || error instanceof Retry || error instanceof Reject;
+    const chosen = isChosen(error);
     const reason = forPeople(chosen && error.message ? String(error.message) : summaryOf(error), REASON_MOST);
     if (error instanceof Snooze) {
       const {delay} = this.delayOf(() => error.delay, this.attempt + this.snoozes);

@@ -22,3 +22,6 @@ export class Logged extends Queue<string, void> {
 }
 
 new Client().queue<string, void>("mail").work((own) => own.saveCheckpoint(own.data.length));
+
+// @ts-expect-error: this handler knows only some of the queue's tasks
+new Client().queue<string | number, void>("mail").work((own: Task<string>) => void own);

@@ -16,6 +16,7 @@ const DELAY_MOST = 366 * 24 * 3600 * 1000;
 const REASON_MOST = 1000, NOTE_MOST = 256, STACK_MOST = 16000; // characters; the node cuts further
 const STEPS_MOST = 2n ** 64n - 1n;
 const REPORT_INTERVAL = 100;
+const isChosen = (error) => error instanceof delivery_js_1.Snooze || error instanceof delivery_js_1.Retry || error instanceof delivery_js_1.Reject;
 class Attempt {
     constructor(leased, around) {
         this.#next = [];
@@ -139,11 +140,12 @@ class Attempt {
     }
     failed(thrown) {
         // Node's own functions wrap the reason of a signal, and a handler may wrap that error again.
-        const stop = this.stopping ? this.stoppingSignal.reason : undefined, error = stop && (0, reasons_js_1.familyOf)(thrown).includes(stop) ? stop : thrown;
+        const stop = this.stopping && !isChosen(thrown) ? this.stoppingSignal.reason : undefined;
+        const error = stop && (0, reasons_js_1.familyOf)(thrown).includes(stop) ? stop : thrown;
         const mistake = delivery_js_1.mistakes.get(error);
         if (mistake)
             this.#around.complain(mistake);
-        const chosen = error instanceof delivery_js_1.Snooze || error instanceof delivery_js_1.Retry || error instanceof delivery_js_1.Reject;
+        const chosen = isChosen(error);
         const reason = (0, encoding_js_1.forPeople)(chosen && error.message ? String(error.message) : (0, reasons_js_1.summaryOf)(error), REASON_MOST);
         if (error instanceof delivery_js_1.Snooze) {
             const { delay } = this.delayOf(() => error.delay, this.attempt + this.snoozes);

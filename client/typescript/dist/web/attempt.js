@@ -12,6 +12,7 @@ const DELAY_MOST = 366 * 24 * 3600 * 1000;
 const REASON_MOST = 1000, NOTE_MOST = 256, STACK_MOST = 16000;
 const STEPS_MOST = 2n ** 64n - 1n;
 const REPORT_INTERVAL = 100;
+const isChosen = (error) => error instanceof Snooze || error instanceof Retry || error instanceof Reject;
 export class Attempt {
     constructor(leased, around) {
         this.#next = [];
@@ -126,11 +127,12 @@ export class Attempt {
         return { kind: "done", token: this.#leased.lease_token, progress: this.#report, result, next };
     }
     failed(thrown) {
-        const stop = this.stopping ? this.stoppingSignal.reason : undefined, error = stop && familyOf(thrown).includes(stop) ? stop : thrown;
+        const stop = this.stopping && !isChosen(thrown) ? this.stoppingSignal.reason : undefined;
+        const error = stop && familyOf(thrown).includes(stop) ? stop : thrown;
         const mistake = mistakes.get(error);
         if (mistake)
             this.#around.complain(mistake);
-        const chosen = error instanceof Snooze || error instanceof Retry || error instanceof Reject;
+        const chosen = isChosen(error);
         const reason = forPeople(chosen && error.message ? String(error.message) : summaryOf(error), REASON_MOST);
         if (error instanceof Snooze) {
             const { delay } = this.delayOf(() => error.delay, this.attempt + this.snoozes);
