@@ -88,8 +88,8 @@ std::string SizeLines(const v1::GetQueueStatsResponse& stats) {
 
 std::string RetriesLine(const v1::GetQueueStatsResponse& stats) {
   if (stats.retrying_delayed() == 0) return "";
-  return absl::StrCat("retries are ", stats.retrying_delayed(),
-                      " of its delayed tasks; to see why they failed: fila failure list ", stats.queue(), "\n");
+  return absl::StrCat(stats.retrying_delayed(), " of its delayed tasks failed before; to see why: fila failure list ",
+                      stats.queue(), "\n");
 }
 
 int RunQueueStats(const Common& common, const std::string& queue, Console& console) {

@@ -217,8 +217,9 @@ class TaskHandler {
     }
     if (console_.err_is_terminal && settings_.count != 1 && handled > 0) SumUp();
     if (waits_on() || exit_code_ != kExitDone || handled > 0) return exit_code_;
-    console_.err << "fila: no task was ready in queue " << QueueOf(settings_) << " within "
-                 << absl::FormatDuration(settings_.wait) << std::endl;
+    console_.err << "fila: no task was ready in queue " << QueueOf(settings_)
+                 << (settings_.wait > absl::ZeroDuration() ? " within " + absl::FormatDuration(settings_.wait) : "")
+                 << std::endl;
     return kExitNothing;
   }
 
@@ -333,9 +334,10 @@ class TaskHandler {
   }
 
   void ReportInterruption(const v1::LeasedTask& task, client::Interruption why) {
-    const std::string what = why == client::Interruption::kTimedOut
-                                 ? absl::StrCat(" timed out after ", absl::FormatDuration(FromProto(task.time_limit())))
-                                 : " was cancelled or released, or its lease or a new time limit has expired";
+    const std::string what =
+        why == client::Interruption::kTimedOut
+            ? absl::StrCat(" timed out after ", absl::FormatDuration(FromProto(task.time_limit())))
+            : " was cancelled or released, or its lease has expired, or a new time limit has passed";
     progress_.Say(absl::StrCat("task ", task.task_id(), what,
                                poster_ ? "; its connection was closed" : "; its command was killed"));
     if (settings_.count > 0) Count(kExitFailed);

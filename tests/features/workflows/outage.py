@@ -53,7 +53,7 @@ class Outage(Case):
         self.cluster.add("pay", "tomorrow", delay="86400s")
         row = dict(zip(*map(str.split, self.out("queue list").splitlines()), strict=True))
         self.assertEqual((row["delayed"], row["retrying"]), ("6", "5"))
-        self.assertIn("retries are 5 of its delayed tasks", self.out("queue stats pay"))
+        self.assertIn("5 of its delayed tasks failed before", self.out("queue stats pay"))
         for choice in "--retrying", "--state retrying", "--retrying --state retrying":
             table = self.out(f"task list pay {choice}")
             self.assertEqual([table.count(text) for text in (DOWN, r"declined \x1b", "tomorrow")], [3, 2, 0])
