@@ -29,7 +29,7 @@ struct ScheduleSettings {
   bool replace = false;
 };
 
-// In UTC, and then on the clocks of the schedule's zone, or else of the reader's, if those show another time.
+// In UTC, and then on the clocks of the schedule's zone, or else of the reader's, if those differ from UTC.
 std::string TimeOf(const google::protobuf::Timestamp& tick, const v1::Schedule& schedule) {
   const absl::Time time = FromProto(tick);
   const std::string text = absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", time, absl::UTCTimeZone());
@@ -37,7 +37,7 @@ std::string TimeOf(const google::protobuf::Timestamp& tick, const v1::Schedule& 
     return absl::StrCat(text, " (", absl::FormatTime("%a %H:%M", time, zone), " ", name, ")");
   };
   const absl::TimeZone own = ParseTimeZone(schedule.time_zone()).value_or(absl::UTCTimeZone());
-  if (own.At(time).offset != 0) return also(own, schedule.time_zone());
+  if (own != absl::UTCTimeZone()) return also(own, schedule.time_zone());
   const absl::TimeZone local = LocalZoneAt(time);
   return local.At(time).offset == 0 ? text : also(local, "local time");
 }

@@ -90,6 +90,7 @@ class Schedules(Case):
     def test_the_next_run_is_also_shown_in_the_zone_of_the_schedule_or_of_the_reader(self):
         for zone, reader, shown in (
                 ("--time-zone Asia/Tokyo", "BRT3", r"12-31 21:30:00 UTC \(\w{3} 06:30 Asia/Tokyo\)"),
+                ("--time-zone Europe/London", "BRT3", r"01-01 06:30:00 UTC \(\w{3} 06:30 Europe/London\)"),
                 ("", "BRT3", r"01-01 06:30:00 UTC \(\w{3} 03:30 local time\)"),
                 ("", "UTC", r"01-01 06:30:00 UTC(?! \()")):
             for command in f"create year --cron '30 6 1 1 *' --replace {zone}", "list", "resume year":
