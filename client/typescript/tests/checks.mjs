@@ -319,6 +319,22 @@ export async function signalsEndWaitsAndWorkers() {
   assert.equal((await queue.status(receipt)).state, "done");
 }
 
+export async function aWrappedStopSignalHandsATaskBackUnlessItIsRejected() {
+  const receipts = await queue.enqueueMany([0, 1]);
+  let begun = 0;
+  const worker = queue.work((task) => {
+    begun++;
+    return sleep(3600000, undefined, {signal: task.stoppingSignal})
+      .catch((cause) => Promise.reject(new [Error, Reject][task.data]("half done", {cause})));
+  }, {concurrency: 2});
+  await until(() => begun === 2);
+  await worker.stop();
+  assert.equal((await queue.status(receipts[1])).state, "dead");
+  const again = new Promise((resolve) => queue.work((task) => resolve(task.attempt)));
+  assert.equal(await again, 1);
+  await client.close();
+}
+
 export async function settingsAndSchedulesReadAsTheyWereWritten() {
   const changes = {maxAttempts: 3, retryDelay: 1500, rate: {perSecond: 0.5}, maxBytes: 2n ** 60n + 1n, dropExpired: true, orderedGroups: true};
   const settings = await queue.configure(changes);

@@ -52,8 +52,7 @@ async function steps(task, end, when) {
   }
   for (const step of [0, (task.checkpoint || 0) + 1]) await task.saveCheckpoint(step);
   console.error("saves", task.id, String(task.checkpoint));
-  const wrap = (cause) => Promise.reject(new Error("the step has failed", {cause}));
-  if (end === "stop") await sleep(3600000, undefined, {signal: task.stoppingSignal}).catch(wrap);
+  if (end === "stop") await sleep(3600000, undefined, {signal: task.stoppingSignal});
   throw end === "fail" ? new Error("failed") : new Snooze(0);
 }
 
