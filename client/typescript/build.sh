@@ -30,10 +30,20 @@ types=/usr/share/nodejs/@types
 [[ -d $types/node ]] || fetch_types >&2
 
 package=$work/package
-tsc -p client/typescript --typeRoots "$types" --types node --outDir "$package/dist/node" >&2
-# As ES modules, for browsers and for all bundlers: an ES bundle can't require Node's own modules.
-tsc -p client/typescript --typeRoots "$types" --types node --outDir "$package/dist/web" --module es2022 \
-  --declaration false --removeComments >&2
+# Several suites need the package, so the compiler's output is kept until one of its inputs changes.
+inputs=$({ tsc --version; find -L client/typescript/{src,*.json,build.sh} "$types/node" -type f -exec sha256sum {} + | sort; } | sha256sum)
+compiled=.cache/typescript/${inputs%% *}
+if [[ ! -d $compiled ]]; then
+  tsc -p client/typescript --typeRoots "$types" --types node --outDir "$work/dist/node" >&2
+  # As ES modules, for browsers and for all bundlers: an ES bundle can't require Node's own modules.
+  tsc -p client/typescript --typeRoots "$types" --types node --outDir "$work/dist/web" --module es2022 \
+    --declaration false --removeComments >&2
+  mkdir -p .cache/typescript
+  cp -r "$work/dist" "$compiled.$$"
+  mv --no-target-directory "$compiled.$$" "$compiled" 2>/dev/null || rm -r "$compiled.$$"  # another run was faster
+fi
+mkdir "$package"
+cp -r "$compiled" "$package/dist"
 cd client/typescript
 cp package.json README.md LICENSE "$package"
 node finish.mjs "$package" >"$work/top.json"
