@@ -33,11 +33,12 @@ struct ScheduleSettings {
 std::string TimeOf(const google::protobuf::Timestamp& tick, const v1::Schedule& schedule) {
   const absl::Time time = FromProto(tick);
   const std::string text = absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", time, absl::UTCTimeZone());
-  const auto also = [&](absl::TimeZone zone, const std::string& name) {
-    return absl::StrCat(text, " (", absl::FormatTime("%a %H:%M", time, zone), " ", name, ")");
+  const auto also = [&](absl::TimeZone zone, const std::string& label) {
+    return absl::StrCat(text, " (", absl::FormatTime("%a %H:%M", time, zone), " ", label, ")");
   };
-  const absl::TimeZone own = ParseTimeZone(schedule.time_zone()).value_or(absl::UTCTimeZone());
-  if (own != absl::UTCTimeZone()) return also(own, schedule.time_zone());
+  const std::string name = schedule.time_zone().empty() ? "UTC" : schedule.time_zone();
+  const absl::TimeZone own = ParseTimeZone(name).value_or(absl::UTCTimeZone());
+  if (own != absl::UTCTimeZone()) return also(own, name);
   const absl::TimeZone local = LocalZoneAt(time);
   return local.At(time).offset == 0 ? text : also(local, "local time");
 }
