@@ -63,6 +63,12 @@ struct Peer {
   LogIndex unreadable = 0;         // the last entry it asked for that is damaged here
   LogIndex known_commit = 0;       // the last commit index that its current disk reported
   uint64_t answered_sequence = 0;  // the last heartbeat it echoed while its promise was this epoch
+
+  // Whether it needs entries and the commit index soon, even under light load. Until it knows that the newest
+  // configuration is committed, it may be unable to elect another leader.
+  bool IsAwaited(LogIndex configuration, absl::Time now) const {
+    return onlookers.Present(now) || sent_commit < configuration;
+  }
 };
 
 // Entries kept next to the log until they are complete (rule 8): on a follower, the leader's log; on a nominee, what it

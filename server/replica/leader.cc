@@ -281,7 +281,8 @@ absl::Time Replica::Impl::PrepareDueAt(NodeId id) const {
 
   const Peer& spare = peers_.at(id);
   const absl::Time gathered = spare.timer.last_sent_at() + options_.gather_interval;
-  if (quick + 1 < Quorum() || handover_ || spare.onlookers.Present(now_.monotonic)) return gathered;
+  if (quick + 1 < Quorum() || handover_ || spare.IsAwaited(log_.configurations().newest().index, now_.monotonic))
+    return gathered;
   if (log_.last_index() - commit_ >= options_.limits.batches_in_flight) return gathered;  // no light load
   uint64_t bytes = 0;
   for (LogIndex index = spare.next; index <= log_.last_index(); ++index) {
@@ -310,7 +311,7 @@ void Replica::Impl::Pump() {
     PumpPeer(id, peer);
     if (peer.sent_commit >= commit_ || peer.flow != Flow::kStream) continue;
     const absl::Duration relaxed = std::max(options_.relaxed_interval, kSendCommitAfter);
-    const bool awaited = handover_ || peer.onlookers.Present(now_.monotonic);
+    const bool awaited = handover_ || peer.IsAwaited(log_.configurations().newest().index, now_.monotonic);
     if (is_due(peer.lacks_commit_since + (awaited ? kSendCommitAfter : relaxed))) SendCommit(id, peer);
   }
 }

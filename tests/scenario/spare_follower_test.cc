@@ -95,6 +95,21 @@ TEST(SpareFollower, StepsInAtOnceUnderLightLoadToo) {
   }
 }
 
+TEST(SpareFollower, LearnsSoonThatAChangeOfVotersIsCommitted) {
+  EXPECT_EQ(UnderLightLoad(R"(
+    kill 1
+    wipe 1
+    start 1
+    ready 1
+    run 200
+    admit h 1 at 3
+    h answers admitted
+    committed 1 within 8
+    committed 2 within 8
+  )"),
+            "");
+}
+
 TEST(SpareFollower, StaysCloseIfItsClientsRead) {
   for (const std::string node : {"1", "2"}) {
     EXPECT_EQ(UnderLightLoad(absl::Substitute(R"(
