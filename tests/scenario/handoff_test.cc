@@ -76,6 +76,25 @@ TEST(Handoff, ALeaseThatAnOutageHasUsedUpReachesNoWorker) {
   EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 4000, "t1 attempt 1")), "");
 }
 
+TEST(Handoff, ARepeatThatAnOutageHasHeldUpStillGetsItsLease) {
+  EXPECT_EQ(PlayIdle(R"(
+    enqueue b t1 at 3
+    b is done
+    dequeue a at 3 lease 400 request r
+    a got t1 attempt 1
+    stall 1 100
+    stall 2 100
+    dequeue again at 3 wait 4000 lease 400 request r
+    run 20
+    kill 1
+    kill 2
+    run 1000
+    start 1 2
+    again got t1 attempt 1
+  )"),
+            "");
+}
+
 TEST(Handoff, AnOutageStartsNoTaskAfterItsTtl) {
   constexpr char kStory[] = R"(
     limit g ttl $0 at 3

@@ -14,9 +14,10 @@ std::string LeaseBytes(const storage::v1::LeaseCommand& lease) {
   return command.SerializeAsString();
 }
 
-// Whether the leases have ended, so that other workers are about to get their tasks. Nobody else gets a last attempt.
+// Whether the leases have ended, so that other workers are about to get their tasks. Nobody else gets a last attempt,
+// and the worker may already have the leases of a repeat.
 bool AreForOthers(const storage::v1::LeaseOutcome& leases, const Protocol& protocol, absl::Time now) {
-  return !leases.tasks().empty() &&
+  return !leases.tasks().empty() && leases.delivery() == 0 &&
          std::ranges::all_of(leases.tasks(), [&](const storage::v1::LeasedTaskOutcome& task) {
            return !task.last_attempt() && protocol.AtClusterTime(task.deadline_us()) <= now;
          });
@@ -93,7 +94,7 @@ void ClientCalls::FinishDequeue(Call& call, storage::v1::CommandResult& result, 
   const std::string& queue = call.dequeue()->lease.queue();
   const bool after_outage = call.dequeue()->asked_in_round != serving_round_;
   NoLongerAsked(call);
-  if (after_outage && AreForOthers(result.lease(), protocol_, now_.monotonic)) {
+  if (after_outage && !call.cancelled && AreForOthers(result.lease(), protocol_, now_.monotonic)) {
     Release(result.lease());
     return Answer(call, NothingReady());
   }
