@@ -212,9 +212,9 @@ TEST_F(Flushing, ATypeThatConvertsToATaskIsNoPayload) {
   EXPECT_THAT(Added(), ElementsAre("the task"));
 }
 
-TEST_F(Flushing, AnAddressThatOnlyGrpcCanReadWorksWithAWarning) {
-  Client client(With({.servers = {"ipv4:" + node_.address()}}));
-  EXPECT_TRUE(client.Enqueue("q", "x").ok());
+TEST_F(Flushing, AnAddressWithoutAPortGetsOnlyAWarning) {
+  Client client(With({.servers = {"unix-abstract:fila-test-absent"}}));
+  EXPECT_TRUE(client.status().ok());
   EXPECT_THAT(log_, ElementsAre(HasSubstr("servers: ")));
 }
 
