@@ -31,19 +31,29 @@ types=/usr/share/nodejs/@types
 
 package=$work/package
 # Several suites need the package, so the compiler's output is kept until one of its inputs changes.
-inputs=$({ tsc --version; find -L client/typescript/{src,*.json,build.sh} "$types/node" -type f -exec sha256sum {} + | sort; } | sha256sum)
-compiled=.cache/typescript/${inputs%% *}
-if [[ ! -d $compiled ]]; then
-  tsc -p client/typescript --typeRoots "$types" --types node --outDir "$work/dist/node" >&2
-  # As ES modules, for browsers and for all bundlers: an ES bundle can't require Node's own modules.
-  tsc -p client/typescript --typeRoots "$types" --types node --outDir "$work/dist/web" --module es2022 \
-    --declaration false --removeComments >&2
-  mkdir -p .cache/typescript
-  cp -r "$work/dist" "$compiled.$$"
-  mv --no-target-directory "$compiled.$$" "$compiled" 2>/dev/null || rm -r "$compiled.$$"  # another run was faster
-fi
+cache_folder() {
+  { tsc --version; find -L client/typescript/{src,*.json,build.sh} "$types/node" -type f -exec sha256sum {} + | sort; } |
+    sha256sum | awk '{ print ".cache/typescript/" $1 }'
+}
+
+# Keeps nothing if an input has changed meanwhile, the tree is read-only, or another run was faster.
+keep() {
+  local copy
+  [[ $(cache_folder) == "$kept" ]] && mkdir -p "${kept%/*}" && copy=$(mktemp -d "$kept.XXXXXX") || return 0
+  { cp -a "$package/dist/." "$copy" && mv --no-target-directory "$copy" "$kept"; } || rm -r "$copy"
+}
+
+kept=$(cache_folder)
 mkdir "$package"
-cp -r "$compiled" "$package/dist"
+if [[ -d $kept ]]; then
+  cp -r "$kept" "$package/dist"
+else
+  tsc -p client/typescript --typeRoots "$types" --types node --outDir "$package/dist/node" >&2
+  # As ES modules, for browsers and for all bundlers: an ES bundle can't require Node's own modules.
+  tsc -p client/typescript --typeRoots "$types" --types node --outDir "$package/dist/web" --module es2022 \
+    --declaration false --removeComments >&2
+  keep 2>/dev/null
+fi
 cd client/typescript
 cp package.json README.md LICENSE "$package"
 node finish.mjs "$package" >"$work/top.json"
