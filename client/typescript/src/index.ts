@@ -68,7 +68,7 @@ export class Queue<Data = unknown, Result = unknown> extends PlainQueue<Data, Re
   /** Starts a worker, which runs until it is stopped. The handler's return value is the task's result. */
   work(handler: ResumableHandler<Data, Result>, options?: WorkerOptions): Worker;
   /** Spies and fakes take their types from this last form, so tests can call the handler with a plain Task. */
-  work(handler: Handler<Data, Result> & ResumableHandler<Data, Result>, options?: WorkerOptions): Worker;
+  work(handler: ResumableHandler<Data, Result> & Handler<Data, Result>, options?: WorkerOptions): Worker;
   work(handler: ResumableHandler<Data, Result>, options: WorkerOptions = {}): Worker {
     const client = this.client as Client;
     return new Worker(client, this, handler as ResumableHandler<unknown, unknown>, options);

@@ -14,6 +14,8 @@ export const fake: Pick<Mails, "work"> = {
 };
 
 spied[0](task);
+spied[0].call(undefined, task);
+export const made: Parameters<(typeof spied)[0]>[0] = task;
 
 export class Logged extends Queue<string, void> {
   override work(handler: Handler<string, void>): Worker {
