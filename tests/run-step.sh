@@ -19,7 +19,6 @@ shift 2
 readonly log=$logs/$step.log python=/usr/bin/python3 untimed='-FailoverTiming.*:FullSize.*'
 # Suites start thousands of Python programs, which would each compile our package again if bytecode is turned off.
 unset PYTHONDONTWRITEBYTECODE
-export PYTHONPYCACHEPREFIX=$PWD/build/bytecode
 # Some of these unit tests expect a request to arrive before a real deadline, at most a few seconds away.
 # shellcheck disable=SC2034
 readonly deadlines='CliTest.*:Client.*:WorkerTest.*:HttpServerTest.*:ApiQueue.MoreLargeEnqueues*'
