@@ -73,6 +73,7 @@ TEST(Handoff, ALeaseThatAnOutageHasUsedUpReachesNoWorker) {
     a got $1
   )";
   EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 400, "nothing\ndequeue c at 3 wait 4000\nc got t1 attempt 2")), "");
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 1600, "nothing\ndequeue c at 3 wait 4000\nc got t1 attempt 1")), "");
   EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 4000, "t1 attempt 1")), "");
 }
 

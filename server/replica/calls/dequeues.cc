@@ -14,13 +14,16 @@ std::string LeaseBytes(const storage::v1::LeaseCommand& lease) {
   return command.SerializeAsString();
 }
 
-// Whether the leases have ended, so that other workers are about to get their tasks. Nobody else gets a last attempt,
-// and the worker may already have the leases of a repeat.
-bool AreForOthers(const storage::v1::LeaseOutcome& leases, const Protocol& protocol, absl::Time now) {
-  return !leases.tasks().empty() && leases.delivery() == 0 &&
-         std::ranges::all_of(leases.tasks(), [&](const storage::v1::LeasedTaskOutcome& task) {
-           return !task.last_attempt() && protocol.AtClusterTime(task.deadline_us()) <= now;
-         });
+// Whether half of a lease is gone. A worker counts from when it gets the lease, and would extend it too late. But
+// nobody else gets a last attempt, and the worker may already have the leases of a repeat.
+bool AreTooOld(const storage::v1::LeaseOutcome& leases, const Protocol& protocol, absl::Time now) {
+  const auto is_half_gone = [&](const storage::v1::LeasedTaskOutcome& task) {
+    const int64_t lease_us = task.lease_duration_us();
+    const int64_t whole_us = task.time_limit_us() > 0 ? std::min(lease_us, task.time_limit_us()) : lease_us;
+    return protocol.AtClusterTime(task.deadline_us() - whole_us / 2) <= now;
+  };
+  return leases.delivery() == 0 && std::ranges::any_of(leases.tasks(), is_half_gone) &&
+         std::ranges::none_of(leases.tasks(), &storage::v1::LeasedTaskOutcome::last_attempt);
 }
 
 }  // namespace
@@ -94,7 +97,7 @@ void ClientCalls::FinishDequeue(Call& call, storage::v1::CommandResult& result, 
   const std::string& queue = call.dequeue()->lease.queue();
   const bool after_outage = call.dequeue()->asked_in_round != serving_round_;
   NoLongerAsked(call);
-  if (after_outage && !call.cancelled && AreForOthers(result.lease(), protocol_, now_.monotonic)) {
+  if (after_outage && !call.cancelled && AreTooOld(result.lease(), protocol_, now_.monotonic)) {
     Release(result.lease());
     return Answer(call, NothingReady());
   }
