@@ -1,6 +1,8 @@
 """The sandbox's web server. It has all of the page's files itself, so the page needs no node."""
 
+import base64
 import contextlib
+import hashlib
 import http.server
 import json
 import pathlib
@@ -17,16 +19,20 @@ PAGE = pathlib.Path(__file__).with_name("page")
 BODY_BYTES_MAX = 8192
 TYPES = {".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml", ".html": "text/html",
          ".json": "application/json"}
-HEADERS = {
-    "Content-Security-Policy": "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
-                               "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
-                               "require-trusted-types-for 'script'",
-    "X-Content-Type-Options": "nosniff",
-    "Cache-Control": "no-store",
-}
+POLICY = ("default-src 'none'; script-src 'self'{}; style-src 'self'; img-src 'self'; connect-src 'self'; "
+          "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'")
+HEADERS = {"X-Content-Type-Options": "nosniff", "Cache-Control": "no-store"}
 # Any port, because a tunnel can change it.
 OWN_HOST = re.compile(r"(127\.0\.0\.1|localhost|\[::1\])(:\d+)?", re.IGNORECASE)
 NEEDED = re.compile(rb'(?:from |href=|src=)"([\w./-]+\.(?:js|css|svg))"')
+INLINE_SCRIPT = re.compile(rb"<script>(.*?)</script>", re.DOTALL)
+
+
+def node_file(node: Node, path: str) -> bytes:
+    with node.open(path, seconds=30) as answer:
+        if answer.status != 200:
+            raise OSError(f"this filad has no {path}; build it again")
+        return answer.read()
 
 
 def page_files(node: Node) -> dict[str, bytes]:
@@ -39,12 +45,17 @@ def page_files(node: Node) -> dict[str, bytes]:
         if path.startswith(("/index.html", "/sandbox/")):
             files[path] = (PAGE / path.rpartition("/")[2]).read_bytes()
         else:
-            with node.open(path, seconds=30) as answer:
-                if answer.status != 200:
-                    raise OSError(f"this filad has no {path}; build it again")
-                files[path] = answer.read()
+            files[path] = node_file(node, path)
         paths += [urllib.parse.urljoin(path, name.decode()) for name in NEEDED.findall(files[path])]
+    if script := INLINE_SCRIPT.search(node_file(node, "/")):  # it loads the page again if a file was lost
+        files["/index.html"] = files["/index.html"].replace(b"</title>", b"</title>" + script[0])
     return files
+
+
+def policy_for(page: bytes) -> str:
+    """Allows only our own files, and the script that stands in the page itself."""
+    hashes = (base64.b64encode(hashlib.sha256(script).digest()).decode() for script in INLINE_SCRIPT.findall(page))
+    return POLICY.format("".join(f" 'sha256-{text}'" for text in hashes))
 
 
 class Server(socketserver.ThreadingTCPServer):
@@ -122,7 +133,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def _send(self, status: int, kind: str, body: bytes) -> None:
         self.send_response(status)
-        for name, value in {**HEADERS, "Content-Type": f"{kind}; charset=utf-8", "Content-Length": len(body)}.items():
+        own = {"Content-Type": f"{kind}; charset=utf-8", "Content-Length": len(body),
+               "Content-Security-Policy": policy_for(body if kind == TYPES[".html"] else b"")}
+        for name, value in (HEADERS | own).items():
             self.send_header(name, str(value))
         self.end_headers()
         self.wfile.write(body)

@@ -33,20 +33,9 @@ def the_page_reloads_only_on_a_steady_network(page, _):
 
 
 def the_page_loads_again_if_one_of_its_files_was_lost(page, _):
-    def failed_loads():
-        return page.browser.execute_script("return sessionStorage['fila-failed-loads']")
-
-    page.browser.execute_cdp_cmd("Network.enable", {})
-    for lost in "*/dom.js", "*/overview.css":
-        page.browser.execute_cdp_cmd("Network.setBlockedURLs", {"urls": [lost]})
-        try:
-            page.open()
-            assert failed_loads() != "0"
-        finally:
-            page.browser.execute_cdp_cmd("Network.setBlockedURLs", {"urls": []})
-        wait_until("it has all files", lambda: failed_loads() == "0")
+    for lost in "dom.js", "overview.css":
+        page.load_without(lost, page.open)
         page.wait_for("Nodes", "h2")
-    page.browser.execute_cdp_cmd("Network.disable", {})
 
 
 def a_joining_node_shows_itself(page, _):

@@ -25,6 +25,21 @@ class Page:
     def __init__(self, browser, cluster):
         self.browser, self.cluster = browser, cluster
 
+    def load_without(self, file, load):
+        """Calls `load` while that file gets lost. Returns once the page has fetched all its files by itself."""
+        def failed_loads():
+            return self.browser.execute_script("return sessionStorage['fila-failed-loads']")
+
+        self.browser.execute_cdp_cmd("Network.enable", {})
+        self.browser.execute_cdp_cmd("Network.setBlockedURLs", {"urls": [f"*/{file}"]})
+        try:
+            load()
+            assert failed_loads() not in (None, "0")
+        finally:
+            self.browser.execute_cdp_cmd("Network.setBlockedURLs", {"urls": []})
+            self.browser.execute_cdp_cmd("Network.disable", {})
+        wait_until("it has all files", lambda: failed_loads() == "0")
+
     def open(self, route="", node=1):
         self.browser.get("about:blank")  # or the browser would only change the part after #
         # The page reads the node's own state, which can lag. After a consistent read, that has all earlier changes.

@@ -164,6 +164,12 @@ def a_node_without_a_url_has_no_link(page, _):
     assert "↗" not in page.text(".cards")
 
 
+def the_page_loads_again_if_a_file_was_lost(page, _):
+    for lost in "cluster.js", "sandbox.css":
+        page.load_without(lost, page.browser.refresh)
+        page.wait_for("Node 3", ".cards")
+
+
 def each_control_works(page, sandbox):
     def press(label, where, then):
         page.click(label, f"{where} button")
@@ -259,6 +265,7 @@ TESTS = {"InEnglish": (walk, None, "light", "Tour, step {} of {}", "Next"),
          "PressesPrecedeTheirEffectsAfterAReload": (presses_precede_their_effects_after_a_reload,),
          "TheWipeCanBeCancelled": (the_wipe_can_be_cancelled,),
          "ANodeWithoutAUrlHasNoLink": (a_node_without_a_url_has_no_link,),
+         "ThePageLoadsAgainIfAFileWasLost": (the_page_loads_again_if_a_file_was_lost,),
          "EachControlWorks": (each_control_works,), "ThePageNeedsNoNode": (the_page_needs_no_node,),
          "GoesOnAfterOtherButtons": (the_tour_goes_on_after_other_buttons,)}
 
