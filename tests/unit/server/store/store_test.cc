@@ -13,6 +13,7 @@
 #include <chrono>
 #include <csignal>
 #include <filesystem>
+#include <fstream>
 #include <map>
 #include <memory>
 #include <random>
@@ -311,24 +312,35 @@ TEST_F(StoreTest, AFreshBacklogAndItsCopyStayInTheFileCache) {
   EXPECT_GT(CachedTableBytes(directory_ / "copy"), most);
 }
 
+int64_t BlocksRead() {
+  rusage used{};
+  getrusage(RUSAGE_SELF, &used);
+  return used.ru_inblock;
+}
+
+// What a read of these bytes past the cache adds to BlocksRead. That is nothing in memory, and nothing with FUSE.
+int64_t BlocksOfADirectRead(const std::filesystem::path& path, const std::string& bytes) {
+  std::ofstream(path) << bytes;
+  const int64_t before = BlocksRead();
+  const int fd = open(path.c_str(), O_RDONLY | O_DIRECT);
+  alignas(4096) char page[4096];
+  while (read(fd, page, sizeof page) > 0) {
+  }
+  close(fd);
+  return std::min<int64_t>(BlocksRead() - before, std::ssize(bytes) / 512);
+}
+
 TEST_F(StoreTest, ANewFileIsCheckedOnTheDiskAndStaysCached) {
-  const auto usage = [] {
-    rusage used{};
-    getrusage(RUSAGE_SELF, &used);
-    return used;
-  };
   std::mt19937 random(1);
   std::string payload(1'000'000, '\0');
   std::ranges::generate(payload, [&] { return static_cast<char>(random()); });
-  const rusage before = usage();
   Apply({log_.Batch(kStartUs, {EnqueueTasks({Task("a", payload)})})});
   ASSERT_EQ(store_->Flush(), absl::OkStatus());
-  const rusage written = usage();
+  const int64_t blocks = BlocksOfADirectRead(directory_ / "sample", payload);
+  const int64_t before = BlocksRead();
   while (!store_->CheckNextFile().last) {
   }
-  // A file system in memory counts no blocks in either direction.
-  const int64_t blocks = std::min<int64_t>(written.ru_oublock - before.ru_oublock, std::ssize(payload) / 512);
-  EXPECT_GE(usage().ru_inblock - written.ru_inblock, blocks);
+  EXPECT_GE(BlocksRead() - before, blocks);
   EXPECT_GT(CachedTableBytes(directory_ / "state"), payload.size());
 }
 
