@@ -1,4 +1,5 @@
 #include <fcntl.h>
+#include <grpc/grpc.h>
 #include <gtest/gtest.h>
 #include <signal.h>
 #include <unistd.h>
@@ -12,6 +13,7 @@
 #include <thread>
 
 #include "client/cli/base/command.h"
+#include "client/cli/base/grpc_lifetime.h"
 #include "client/cli/base/interruptible_input.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/table.h"
@@ -20,6 +22,19 @@
 
 namespace fila::cli {
 namespace {
+
+#ifdef __SANITIZE_ADDRESS__
+// Commands keep gRPC running, and only main() ends it. But the leak checker overlooks a running thread whose id an
+// earlier thread had, and reports that thread's memory.
+struct GrpcEndsAfterTheTests : ::testing::Environment {
+  void TearDown() override {
+    grpc_init();  // so that the shutdown is ours to wait for
+    EndGrpc();
+    grpc_shutdown();
+  }
+};
+const ::testing::Environment* const kGrpcEnds = ::testing::AddGlobalTestEnvironment(new GrpcEndsAfterTheTests);
+#endif
 
 TEST(CommandLine, WrongUseIsExitCode2AndOneLine) {
   const std::vector<std::vector<std::string>> wrong = {
