@@ -58,9 +58,59 @@ TEST(Handoff, AnOutageCostsNeitherAnOnlyAttemptNorAShortRun) {
   EXPECT_EQ(PlayIdle(absl::Substitute(kStory, "attempts 5", 200)), "");
 }
 
-TEST(Handoff, ALeaseThatAnOutageHasUsedUpReachesNoWorker) {
+// The nack shows whether the worker's lease still holds.
+TEST(Handoff, ALeaseThatAnOutageHasUsedUpIsReplaced) {
   constexpr char kStory[] = R"(
     dequeue a at 3 wait 4000 lease $0
+    run 50
+    stall 1 100
+    stall 2 100
+    enqueue b t1 at 3 $1 within 4000
+    run 20
+    kill 1
+    kill 2
+    run 1000
+    start 1 2
+    a got t1 attempt $2
+    run $3
+    nack c t1 of a at 3
+    c says $4
+  )";
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 400, "", 2, 300, "ok")), "");
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 1600, "", 1, 1400, "ok")), "");
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 20000, "time 1600", 1, 1400, "ok")), "");
+  // Less than half is gone, so the lease stays as it is.
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 4000, "", 1, 3500, "stale")), "");
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 20000, "time 4000", 1, 3500, "stale")), "");
+}
+
+TEST(Handoff, OneOldLeaseRenewsTheWholeDequeueWhereverItsWorkerIs) {
+  constexpr char kStory[] = R"(
+    dequeue a at $0 wait 4000 lease 20000 most 2
+    run 50
+    stall 2 100
+    cut 3 > 1
+    enqueue b t1 at 3 time 1600 within 4000
+    enqueue c t2 at 3 within 4000
+    run 20
+    kill 2
+    run 1000
+    heal
+    start 2
+    a is done
+    run 1400
+    nack d t1 of a at 3
+    d says ok
+    run 18000
+    nack e t2 of a at 3
+    e says ok
+  )";
+  for (const int worker : {1, 3}) EXPECT_EQ(PlayIdle(absl::Substitute(kStory, worker)), "");
+}
+
+TEST(Handoff, AStoppingNodeDoesNotCallTheQueueEmptyAfterAnOutage) {
+  EXPECT_EQ(PlayIdle(R"(
+    dequeue a at 3 wait 4000 lease 1600
     run 50
     stall 1 100
     stall 2 100
@@ -69,12 +119,11 @@ TEST(Handoff, ALeaseThatAnOutageHasUsedUpReachesNoWorker) {
     kill 1
     kill 2
     run 1000
+    stop 3
     start 1 2
-    a got $1
-  )";
-  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 400, "nothing\ndequeue c at 3 wait 4000\nc got t1 attempt 2")), "");
-  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 1600, "nothing\ndequeue c at 3 wait 4000\nc got t1 attempt 1")), "");
-  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 4000, "t1 attempt 1")), "");
+    a is unknown
+  )"),
+            "");
 }
 
 TEST(Handoff, ARepeatThatAnOutageHasHeldUpStillGetsItsLease) {

@@ -385,7 +385,7 @@ class Stage {
       wish.snooze = wish.whole_group = words[0] == "snooze";
       wish.not_begun = words[0] == "release";
       wish.kind = words[0] == "ack" ? CallKind::kAck : CallKind::kNack;
-      wish.tasks = {{.task_id = words[2], .token = TokenOf(words[4])}};
+      wish.tasks = {{.task_id = words[2], .token = TokenOf(words[4], words[2])}};
     } else if (!wish.group.empty()) {
       wish.kind = CallKind::kOperate;
       wish.command = ChangeOfGroup(words, wish.group);
@@ -421,7 +421,12 @@ class Stage {
   }
 
   const fila::sim::Call& Named(const std::string& name) const { return clients_.call(calls_.at(name)); }
-  uint64_t TokenOf(const std::string& name) const { return Named(name).result.lease().tasks(0).token(); }
+  uint64_t TokenOf(const std::string& name, const std::string& task_id) const {
+    const auto& tasks = Named(name).result.lease().tasks();
+    const auto task = std::ranges::find(tasks, task_id, &storage::v1::LeasedTaskOutcome::task_id);
+    Require(task != tasks.end(), "that call did not get the task");
+    return task->token();
+  }
 
   void Expect(const Words& words) {
     const fila::sim::Call& call = Named(words[0]);

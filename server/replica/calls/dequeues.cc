@@ -99,7 +99,13 @@ void ClientCalls::FinishDequeue(Call& call, storage::v1::CommandResult& result, 
   NoLongerAsked(call);
   if (after_outage && !call.cancelled && AreTooOld(result.lease(), protocol_, now_.monotonic)) {
     Release(result.lease());
-    return Answer(call, NothingReady());
+    // An empty answer would say that no task is ready. So the call begins again, after the release.
+    if (stopping_) return Answer(call, Ended(CallEnd::kLeaderLost));
+    Call again = call;
+    again.dequeue()->may_repeat = true;
+    calls_.Erase(call);
+    calls_.Add(std::move(again));
+    return;
   }
   if (result.lease().tasks_size() > 0 || result.lease().passed_over()) {
     const bool unused = call.cancelled && !result.lease().passed_over();
