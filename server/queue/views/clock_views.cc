@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::array kEndingKinds = {RowKind::kDelayDue, RowKind::kExpiryDue, RowKind::kForgetDue, RowKind::kKept};
 // What one part scans. Each row takes a few more reads.
-constexpr Work kEndingScanMax = {.rows = 1000, .bytes = uint64_t{1} << 20};
+constexpr Work kEndingScanMax = {.rows = 1000, .bytes = uint64_t{256} << 10};
 
 }  // namespace
 
