@@ -74,11 +74,15 @@ async def peak_mib(protocol: str, kind: str, count: int, *, tls: bool) -> int:
         node.fila(*trust, "enqueue", "--queue", "ready", "--task-id", "a", "--payload", "x")
         async with Callers(node, authority.pem() if tls else "") as callers:
             call = callers.by_http if protocol == "HTTP" else callers.by_grpc
-            ended, _ = await asyncio.wait([await call(REQUESTS[kind]) for _ in range(count)], timeout=HOLD_SECONDS)
+            ended, waiting = await asyncio.wait([await call(REQUESTS[kind]) for _ in range(count)],
+                                                timeout=HOLD_SECONDS)
             assert not ended, ended.pop().result()
             answer = await (await call(queue_pb2.DequeueRequest(queue="ready", wait=MINUTE)))
             assert "lease_token" in str(answer), answer
             status = pathlib.Path(f"/proc/{node.processes[1].pid}/status").read_text()
+            # grpcio can hang at exit if many cancelled calls are still winding down, so they all end here.
+            node.kill(1)
+            await asyncio.gather(*waiting, return_exceptions=True)
             return int(re.findall(r"VmHWM:\s*(\d+)", status)[0]) // 1024
 
 
