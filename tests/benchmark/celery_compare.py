@@ -89,15 +89,16 @@ class Rabbitmq:
             "RABBITMQ_DIST_PORT": str(port + len(NODES) + node)})) for node in NODES]
         for node, server in zip(NODES, servers):
             wait_on(lambda: listens(port + node), server, f"RabbitMQ's node {node} listens")
-        self._control("await_online_nodes", str(len(NODES)))
+        self._control("rabbitmqctl", "await_online_nodes", str(len(NODES)))
 
     def check_replicas(self, queue: str) -> None:
-        queues = json.loads(self._control("--formatter=json", "list_queues", "name", "type", "online"))
-        if (queue, "quorum", len(NODES)) not in [(each["name"], each["type"], len(each["online"])) for each in queues]:
+        """Asks about this queue alone, because a list of all queues fails if any of them does not answer."""
+        members = json.loads(self._control("rabbitmq-queues", "--formatter=json", "quorum_status", queue))
+        if sum(member["Raft State"] in ("leader", "follower") for member in members) != len(NODES):
             sys.exit(f"celery_compare.py: {queue} is not a quorum queue with {len(NODES)} replicas")
 
-    def _control(self, *arguments: str) -> bytes:
-        command = [str(RABBITMQ / "rabbitmqctl"), "--quiet", "--node=celery1@localhost", *arguments]
+    def _control(self, program: str, *arguments: str) -> bytes:
+        command = [str(RABBITMQ / program), "--quiet", "--node=celery1@localhost", *arguments]
         return subprocess.check_output(command, env=self._environment, timeout=SECONDS_MAX)
 
 
