@@ -76,13 +76,14 @@ async def peak_mib(protocol: str, kind: str, count: int, *, tls: bool) -> int:
             call = callers.by_http if protocol == "HTTP" else callers.by_grpc
             ended, waiting = await asyncio.wait([await call(REQUESTS[kind]) for _ in range(count)],
                                                 timeout=HOLD_SECONDS)
-            assert not ended, ended.pop().result()
-            answer = await (await call(queue_pb2.DequeueRequest(queue="ready", wait=MINUTE)))
-            assert "lease_token" in str(answer), answer
-            status = pathlib.Path(f"/proc/{node.processes[1].pid}/status").read_text()
-            # grpcio can hang at exit if many cancelled calls are still winding down, so they all end here.
-            node.kill(1)
-            await asyncio.gather(*waiting, return_exceptions=True)
+            try:
+                assert not ended, ended.pop().result()
+                answer = await (await call(queue_pb2.DequeueRequest(queue="ready", wait=MINUTE)))
+                assert "lease_token" in str(answer), answer
+                status = pathlib.Path(f"/proc/{node.processes[1].pid}/status").read_text()
+            finally:  # grpcio can hang at exit if many cancelled calls are still winding down, so they all end here
+                node.kill(1)
+                await asyncio.gather(*waiting, return_exceptions=True)
             return int(re.findall(r"VmHWM:\s*(\d+)", status)[0]) // 1024
 
 
