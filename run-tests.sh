@@ -121,7 +121,7 @@ budget() {
   [[ -z $seeds ]] || return 0
   case $run in
     default) echo '6 min, or 15 the first time' ;;
-    full) echo '120 min once everything is built' ;;
+    full) echo '210 min once everything is built' ;;
     '') [[ $repeat == yes || -n $mode${named[*]} ]] || echo "$((15 * ${#areas[@]})) min once everything is built" ;;
   esac
 }
