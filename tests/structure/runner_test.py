@@ -105,7 +105,7 @@ class Runner(unittest.TestCase):
     def test_a_run_that_is_over_its_budget_says_so_and_passes(self):
         with (self.tree / "scripts/packages.sh").open("a") as packages:
             packages.write("SECONDS=60000\n")
-        for arguments, minutes in ("", 6), ("web", 15), ("web queue", 30), ("--full", 120):
+        for arguments, minutes in ("", 6), ("web", 15), ("web queue", 30), ("--full", 210):
             code, said = self.run_with(SIZED, *arguments.split())
             self.assertEqual(code, 0)
             self.assertRegex(said, rf"total 100\d min \d+ s \(budget on two cores: {minutes} min")
