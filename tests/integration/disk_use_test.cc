@@ -17,11 +17,11 @@ TEST(DiskUse, SegmentsThatTheTaskStateNoLongerNeedsAreDeleted) {
   cluster.set_flags({"--journal_retain=4096"});
   cluster.StartAll();
   ASSERT_EQ(cluster.WaitForLeader(), 1);
+  const std::string first = cluster.data_dir(1) + "/journal/0000000001.seg";
+  ASSERT_TRUE(std::filesystem::exists(first));
   for (int i = 0; i < kLargeTasks; ++i) {
     ASSERT_TRUE(cluster.api(1).Enqueue("", absl::StrCat("t", i), std::string(1 << 20, 'x')).ok());
   }
-  const std::string first = cluster.data_dir(1) + "/journal/0000000001.seg";
-  ASSERT_TRUE(std::filesystem::exists(first));
   ASSERT_EQ(cluster.Terminate(1), 0);  // the state is flushed, and the next start sees it
   for (int life = 0; life < 2; ++life) {
     cluster.StartAll();
