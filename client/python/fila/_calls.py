@@ -100,18 +100,25 @@ class Calls:
         response, _ = yield from self._repeat(_identified(request), wait, timeout, own_ids)
         return response
 
+    def raw_call(self, request: Any) -> Steps[Any]:
+        """For a request that the user has made. A node ends its `wait` at the try's deadline, so a try allows for it."""
+        waits = isinstance(request, (queue_pb2.DequeueRequest, queue_pb2.WaitTaskRequest))
+        wait = request.wait.seconds + request.wait.nanos / 1e9 if waits else 0.0
+        response, _ = yield from self._repeat(_identified(request), patience=TRY_SECONDS + max(wait, 0.0))
+        return response
+
     def timed_call(self, request: Any, *, wait: float = 0.0, timeout: Optional[float] = None) -> Steps[Tuple[Any, float]]:
         """Also the earliest time at which the call can have taken effect, if it was repeated; otherwise now."""
         return self._repeat(_identified(request), wait, timeout)
 
     def _repeat(self, request: Any, wait: float = 0.0, timeout: Optional[float] = None,
-                own_ids: bool = False) -> Steps[Tuple[Any, float]]:
+                own_ids: bool = False, patience: float = TRY_SECONDS) -> Steps[Tuple[Any, float]]:
         """The request has its ids, and may be changed."""
         began = _clock.now()
         yield from self.sets.check_support(request, timeout)
         kind = SharedTry if _fits_in_batch(request) else Try
         deadline = began + (self.timeout if timeout is None else timeout) + wait
-        patience, pause, maybe_done = TRY_SECONDS, PAUSE_FIRST, False
+        pause, maybe_done = PAUSE_FIRST, False
         upload = upload_seconds(request)
         while True:
             node = ""

@@ -163,7 +163,7 @@ class Client:
     def call(self, request: Any) -> Any:
         """Makes any call of the API that has one request and one response, such as
         call(fila.v1.admin_pb2.PauseQueueRequest(queue="mail"))."""
-        return self._carry_out(self._calls.call(request))
+        return self._carry_out(self._calls.raw_call(request))
 
     def run(self, *workers: Callable[..., object], grace: Optional[Seconds] = None,
             stuck: Optional[Seconds] = STUCK_SECONDS) -> None:
