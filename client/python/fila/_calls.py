@@ -33,6 +33,7 @@ from fila.v1 import queue_pb2, schedule_pb2, set_pb2
 TRY_SECONDS = 10.0  # then another node is asked, with twice the time
 LEAST_SECONDS = 0.05  # a try with less time is not worth it
 WAIT_SECONDS = 20.0  # for one call that waits
+WAIT_SECONDS_MOST = 60.0  # a node refuses a longer wait
 WAITS_MOST = 4000  # at a node at the same time; it allows 8,192 calls from one address
 POLL_SECONDS = 5.0  # between the calls of the other waits
 PAUSE_FIRST, PAUSE_MOST = 0.01, 0.5
@@ -59,6 +60,14 @@ def checked_message(task: NewTask) -> queue_pb2.NewTask:
 def _fits_in_batch(request: Any) -> bool:
     return (isinstance(request, queue_pb2.EnqueueRequest) and not request.temporary_queue
             and request.queue != OWN_QUEUES and request.ByteSize() <= LARGE_BYTES)
+
+
+def _wait_of(request: Any) -> float:
+    """How long the node may take on purpose."""
+    if not isinstance(request, (queue_pb2.DequeueRequest, queue_pb2.WaitTaskRequest)):
+        return 0.0
+    seconds: float = request.wait.seconds + request.wait.nanos / 1e9
+    return seconds if 0 < seconds <= WAIT_SECONDS_MOST else 0.0
 
 
 def _identified(original: Any) -> Any:
@@ -94,31 +103,22 @@ class Calls:
         self._waits: Set[object] = set()
         self._quiet_until = 0.0
 
-    def call(self, request: Any, *, wait: float = 0.0, timeout: Optional[float] = None, own_ids: bool = False) -> Steps[Any]:
-        """The response. `wait`: how long the node may take on purpose. `timeout`: if not the client's.
-        `own_ids`: as for log_warnings."""
-        response, _ = yield from self._repeat(_identified(request), wait, timeout, own_ids)
+    def call(self, request: Any, *, timeout: Optional[float] = None, own_ids: bool = False) -> Steps[Any]:
+        """The response. `timeout`: if not the client's; the request's wait is added. `own_ids`: as for log_warnings."""
+        response, _ = yield from self._repeat(_identified(request), timeout, own_ids)
         return response
 
-    def raw_call(self, request: Any) -> Steps[Any]:
-        """For a request that the user has made. A node ends its `wait` at the try's deadline, so a try allows for it."""
-        waits = isinstance(request, (queue_pb2.DequeueRequest, queue_pb2.WaitTaskRequest))
-        wait = request.wait.seconds + request.wait.nanos / 1e9 if waits else 0.0
-        response, _ = yield from self._repeat(_identified(request), patience=TRY_SECONDS + max(wait, 0.0))
-        return response
-
-    def timed_call(self, request: Any, *, wait: float = 0.0, timeout: Optional[float] = None) -> Steps[Tuple[Any, float]]:
+    def timed_call(self, request: Any, *, timeout: Optional[float] = None) -> Steps[Tuple[Any, float]]:
         """Also the earliest time at which the call can have taken effect, if it was repeated; otherwise now."""
-        return self._repeat(_identified(request), wait, timeout)
+        return self._repeat(_identified(request), timeout)
 
-    def _repeat(self, request: Any, wait: float = 0.0, timeout: Optional[float] = None,
-                own_ids: bool = False, patience: float = TRY_SECONDS) -> Steps[Tuple[Any, float]]:
+    def _repeat(self, request: Any, timeout: Optional[float] = None, own_ids: bool = False) -> Steps[Tuple[Any, float]]:
         """The request has its ids, and may be changed."""
-        began = _clock.now()
+        began, wait = _clock.now(), _wait_of(request)
         yield from self.sets.check_support(request, timeout)
         kind = SharedTry if _fits_in_batch(request) else Try
         deadline = began + (self.timeout if timeout is None else timeout) + wait
-        pause, maybe_done = PAUSE_FIRST, False
+        patience, pause, maybe_done = TRY_SECONDS, PAUSE_FIRST, False
         upload = upload_seconds(request)
         while True:
             node = ""
@@ -202,7 +202,7 @@ class Calls:
     def _wait_once(self, request: queue_pb2.WaitTaskRequest, limit: WaitLimit) -> Steps[Any]:
         def ask(timeout: float, wait: float) -> Steps[Any]:
             request.wait.CopyFrom(duration(wait))
-            return self.call(request, wait=wait, timeout=timeout)
+            return self.call(request, timeout=timeout)
 
         if len(self._waits) >= WAITS_MOST:
             yield Pause(min(limit.left, POLL_SECONDS * random.uniform(0.5, 1.0)))

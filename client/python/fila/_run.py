@@ -268,7 +268,7 @@ class _Shift:
         request = queue_pb2.DequeueRequest(
             queue=self._worker.queue, max_tasks=wanted, prefetch=prefetch, wait=duration(_calls.WAIT_SECONDS),
             lease_duration=duration(self._own_lease or 0), worker_id=self._name, worker_info=self._info, request_id=new_id())
-        call = asyncio.ensure_future(self._carry_out(self._calls.timed_call(request, wait=_calls.WAIT_SECONDS)))
+        call = asyncio.ensure_future(self._carry_out(self._calls.timed_call(request)))
         call.add_done_callback(lambda _: self._changed.set())
         while not call.done() and not self._stopping:
             await self._change()

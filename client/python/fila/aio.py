@@ -137,7 +137,7 @@ class Client:
 
     async def call(self, request: Any) -> Any:
         """As fila.Client.call."""
-        return await self._carry_out(self._calls.raw_call(request))
+        return await self._carry_out(self._calls.call(request))
 
     async def run(self, *workers: Callable[..., object], grace: Optional[Seconds] = None, signals: bool = True,
                   stuck: Optional[Seconds] = STUCK_SECONDS) -> None:

@@ -162,8 +162,8 @@ class Client:
 
     def call(self, request: Any) -> Any:
         """Makes any call of the API that has one request and one response, such as
-        call(fila.v1.admin_pb2.PauseQueueRequest(queue="mail"))."""
-        return self._carry_out(self._calls.raw_call(request))
+        call(fila.v1.admin_pb2.PauseQueueRequest(queue="mail")). A request's `wait` is added to the client's timeout."""
+        return self._carry_out(self._calls.call(request))
 
     def run(self, *workers: Callable[..., object], grace: Optional[Seconds] = None,
             stuck: Optional[Seconds] = STUCK_SECONDS) -> None:

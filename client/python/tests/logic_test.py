@@ -121,12 +121,13 @@ class Calls(unittest.TestCase):
         self.enqueue()
         self.assertEqual(self.cluster.nodes_asked, ["c:1"])
 
-    def test_a_raw_request_has_time_for_its_wait_within_the_clients_timeout(self):
+    def test_a_raw_request_has_time_for_its_wait_beside_the_clients_timeout(self):
         for request, seconds in ((queue_pb2.DequeueRequest(wait={"seconds": 25}), 35),
-                                 (queue_pb2.WaitTaskRequest(wait={"seconds": 60}), 50),
+                                 (queue_pb2.WaitTaskRequest(wait={"seconds": 60}), 70),
+                                 (queue_pb2.DequeueRequest(wait={"seconds": 61}), 10),
                                  (queue_pb2.DequeueRequest(), 10)):
             self.cluster.answers = [queue_pb2.DequeueResponse()]
-            with fila.Client(NODES[0], timeout=50) as client, \
+            with fila.Client(NODES[0]) as client, \
                     mock.patch.object(client, "_carry_out", self.cluster.carry_out), \
                     mock.patch.object(self.cluster, "perform", wraps=self.cluster.perform) as perform:
                 client.call(request)

@@ -31,7 +31,7 @@ from fila.errors import Error
 from fila.tasks import duration
 from fila.v1 import queue_pb2
 
-WAIT_SECONDS = 5.0  # at an empty queue; less than the client gives one try
+WAIT_SECONDS = 5.0  # at an empty queue
 RETRY_SECONDS, REFUSED_SECONDS = 0.5, 5.0
 WAKE_SECONDS_FIRST, WAKE_SECONDS_MOST = 0.002, 0.1
 VOTERS_SECONDS = 1.0  # between two looks for new voters
