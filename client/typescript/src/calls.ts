@@ -1,7 +1,7 @@
 // Repeats a call until its outcome is known. That is safe, because each repeat has the same ids.
 
 import {Cluster, Node} from "./cluster.js";
-import {durationOf} from "./encoding.js";
+import {durationOf, millisecondsIn} from "./encoding.js";
 import {bodyOf, FilaError, invalid, unavailable} from "./errors.js";
 import {deadline, jitter, now, sleep} from "./timers.js";
 import {Transport} from "./transport.js";
@@ -11,6 +11,7 @@ import {Answer, reportWarnings, Warn} from "./warnings.js";
 const TRY_TIMEOUT = 5000;  // doubles after each
 const PAUSE_FIRST = 10, PAUSE_MOST = 500, RETRY_AFTER_MOST = 1000;
 const LAST_TRY = 250;
+const WAIT_MOST = 60_000;  // a node refuses a longer wait
 const SLOWEST_BYTES_PER_MILLISECOND = 8;
 const BODY_MOST = 12 << 20;  // of the HTTP port, which would close the connection instead of answering
 const WARN_AFTER = 1000, WARNINGS_APART = 10_000;
@@ -26,8 +27,6 @@ export interface CallOptions {
   timeout?: number;
   /** Ends the call, which then throws the signal's reason. */
   signal?: AbortSignal;
-  /** How long the node may take on purpose. */
-  wait?: number;
   /** It is part of a wait, which has its own timeout. So the client's counts only from its turn. */
   isPoll?: boolean;
   /** Called after a try that may have taken effect. */
@@ -63,8 +62,8 @@ export class Calls {
 
   /** `path` follows /v1/. Throws a FilaError. */
   call<Response>(method: string, path: string, request?: object, options: CallOptions = {}): Promise<Response> {
-    const kind = options.wait ? "wait" : options.isPoll ? "poll" : method === "GET" || isWait(path) ? "look" : "change";
-    const answer = this.repeat<Response>(this.turns[kind], method, path, request, options);
+    const kind = options.isPoll ? "poll" : method === "GET" || isWait(path) ? "look" : "change";
+    const answer = this.repeat<Response>(this.turns[waitOf(request) ? "wait" : kind], method, path, request, options);
     return kind === "change" ? this.track(answer) : answer;
   }
 
@@ -82,7 +81,7 @@ export class Calls {
   }
 
   private async repeat<Response>(turns: Turns, method: string, path: string, request: object | undefined, options: CallOptions): Promise<Response> {
-    const {signal, wait = 0, timeout = this.timeout} = options;
+    const {signal, timeout = this.timeout} = options, wait = waitOf(request);
     let began = now(), body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
     const until = () => began + wait + timeout, unwatch = this.cluster.watch();
     const onDoubt = () => {
@@ -117,9 +116,7 @@ export class Calls {
           if (now() > began + wait + WARN_AFTER) this.warn(error);
           await sleep(delay, signal);
           // Only the rest. Even a node with too many waits answers a call that has none left.
-          if (wait && request && "wait" in request) {
-            body = JSON.stringify({...request, wait: durationOf("wait", Math.max(0, began + wait - now()))});
-          }
+          if (wait) body = JSON.stringify({...request, wait: durationOf("wait", Math.max(0, began + wait - now()))});
         }
       }
     } finally {
@@ -180,6 +177,12 @@ export class Calls {
     this.warnedAt = now();
     this.logger.warn(`fila: calls have to wait: ${error.message}`);
   }
+}
+
+/** How long the node may take on purpose. */
+function waitOf(request?: {wait?: unknown}): number {
+  const wait = typeof request?.wait === "string" ? millisecondsIn(request.wait) : 0;
+  return wait > 0 && wait <= WAIT_MOST ? wait : 0;
 }
 
 /** By its path, because that is all that Client.call gets from the user. */

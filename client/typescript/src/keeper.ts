@@ -117,7 +117,7 @@ export class Keeper {
     for (;;) {
       try {
         const {tasks} = await this.calls.call<{tasks: Leased[]}>("POST", this.path("dequeue?payloads=text"),
-          {...request, wait: durationOf("wait", wait)}, {wait, signal, onDoubt: () => isDoubtful = true});
+          {...request, wait: durationOf("wait", wait)}, {signal, onDoubt: () => isDoubtful = true});
         // Those of a lost answer may have little time left, so the next tick extends them.
         return this.hold(tasks, isDoubtful ? began : now());
       } catch (error) {

@@ -130,7 +130,7 @@ export class Queue<Data = unknown, Result = unknown> {
         const places = Number(client.waits < WAITS_MOST), wait = places * Math.max(0, Math.min(until - now(), WAIT_MOST));
         client.waits += places;
         const answer = await client.calls.call<Ending & {end: string}>("POST", `${this.path}/tasks:wait?payloads=text`,
-          {task_id: id, wait: durationOf("timeout", wait)}, {wait, signal, isPoll: !wait}).finally(() => client.waits -= places);
+          {task_id: id, wait: durationOf("timeout", wait)}, {signal, isPoll: !wait}).finally(() => client.waits -= places);
         const end = wordIn(answer.end), why = answer.reason && `: ${answer.reason}`;
         if (end === "done") {
           const {result, problem} = this.resultIn(answer);

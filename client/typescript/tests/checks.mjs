@@ -383,6 +383,17 @@ export async function aWaitOutlastsANodeWithTooManyWaits() {
   await withStandIn({}, answer, (own) => assert.rejects(own.wait("a", {timeout: 50}), NotDone));
 }
 
+export async function aRawCallHasTimeForItsWaitAndCloseAwaitsIt() {
+  const own = new Client({timeout: 1000, logger: quiet}), path = `queues/${name}/tasks`;
+  const {id} = await queue.enqueue(1, {delay: 3600000});
+  const ending = own.call("POST", `${path}:wait`, {task_id: id, wait: "1.5s"});
+  const leased = own.call("POST", `${path}:dequeue`, {wait: "2s"});
+  assert.equal((await ending).end, "TASK_END_UNSPECIFIED");
+  await own.close();
+  assert.deepEqual((await leased).tasks, []);
+  await assert.rejects(client.call("POST", `${path}:dequeue`, {wait: "61s"}), {code: "INVALID_ARGUMENT"});
+}
+
 export async function anErrorTellsOfAnEarlierTryThatMayHaveWorked() {
   const answers = [{code: 14, message: "lost its leader", details: []}];
   await withStandIn({}, () => [503, answers.pop() ?? refusal(14, "NO_LEADER", "1s")], (own) =>

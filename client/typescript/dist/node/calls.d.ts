@@ -12,8 +12,6 @@ export interface CallOptions {
     timeout?: number;
     /** Ends the call, which then throws the signal's reason. */
     signal?: AbortSignal;
-    /** How long the node may take on purpose. */
-    wait?: number;
     /** It is part of a wait, which has its own timeout. So the client's counts only from its turn. */
     isPoll?: boolean;
     /** Called after a try that may have taken effect. */

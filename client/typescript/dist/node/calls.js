@@ -10,6 +10,7 @@ const warnings_js_1 = require("./warnings.js");
 const TRY_TIMEOUT = 5000; // doubles after each
 const PAUSE_FIRST = 10, PAUSE_MOST = 500, RETRY_AFTER_MOST = 1000;
 const LAST_TRY = 250;
+const WAIT_MOST = 60000; // a node refuses a longer wait
 const SLOWEST_BYTES_PER_MILLISECOND = 8;
 const BODY_MOST = 12 << 20; // of the HTTP port, which would close the connection instead of answering
 const WARN_AFTER = 1000, WARNINGS_APART = 10000;
@@ -40,8 +41,8 @@ class Calls {
     }
     /** `path` follows /v1/. Throws a FilaError. */
     call(method, path, request, options = {}) {
-        const kind = options.wait ? "wait" : options.isPoll ? "poll" : method === "GET" || isWait(path) ? "look" : "change";
-        const answer = this.repeat(this.turns[kind], method, path, request, options);
+        const kind = options.isPoll ? "poll" : method === "GET" || isWait(path) ? "look" : "change";
+        const answer = this.repeat(this.turns[waitOf(request) ? "wait" : kind], method, path, request, options);
         return kind === "change" ? this.track(answer) : answer;
     }
     /** Lets flush() wait for a change that takes more than one call. */
@@ -56,7 +57,7 @@ class Calls {
         await Promise.allSettled(this.changes);
     }
     async repeat(turns, method, path, request, options) {
-        const { signal, wait = 0, timeout = this.timeout } = options;
+        const { signal, timeout = this.timeout } = options, wait = waitOf(request);
         let began = (0, timers_js_1.now)(), body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
         const until = () => began + wait + timeout, unwatch = this.cluster.watch();
         const onDoubt = () => {
@@ -99,9 +100,8 @@ class Calls {
                         this.warn(error);
                     await (0, timers_js_1.sleep)(delay, signal);
                     // Only the rest. Even a node with too many waits answers a call that has none left.
-                    if (wait && request && "wait" in request) {
+                    if (wait)
                         body = JSON.stringify({ ...request, wait: (0, encoding_js_1.durationOf)("wait", Math.max(0, began + wait - (0, timers_js_1.now)())) });
-                    }
                 }
             }
         }
@@ -169,6 +169,11 @@ class Calls {
     }
 }
 exports.Calls = Calls;
+/** How long the node may take on purpose. */
+function waitOf(request) {
+    const wait = typeof request?.wait === "string" ? (0, encoding_js_1.millisecondsIn)(request.wait) : 0;
+    return wait > 0 && wait <= WAIT_MOST ? wait : 0;
+}
 /** By its path, because that is all that Client.call gets from the user. */
 const isWait = (path) => path.includes(":wait");
 /** The list that a node's answer has, unlike the JSON of some other service behind the same proxy. */

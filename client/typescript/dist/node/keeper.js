@@ -116,7 +116,7 @@ class Keeper {
         let isDoubtful = false;
         for (;;) {
             try {
-                const { tasks } = await this.calls.call("POST", this.path("dequeue?payloads=text"), { ...request, wait: (0, encoding_js_1.durationOf)("wait", wait) }, { wait, signal, onDoubt: () => isDoubtful = true });
+                const { tasks } = await this.calls.call("POST", this.path("dequeue?payloads=text"), { ...request, wait: (0, encoding_js_1.durationOf)("wait", wait) }, { signal, onDoubt: () => isDoubtful = true });
                 // Those of a lost answer may have little time left, so the next tick extends them.
                 return this.hold(tasks, isDoubtful ? began : (0, timers_js_1.now)());
             }

@@ -58,7 +58,7 @@ class Producer {
     }
     /**
      * Makes any other call of the HTTP API, such as call("POST", "queues/mail:pause", {}). It is repeated like the others,
-     * so give a purge or a redrive a request_id.
+     * so give a dequeue, a purge or a redrive a request_id. A request's `wait` is added to the client's timeout.
      */
     async call(method, path, request) {
         if (/^(GET|DELETE)$/i.test(method) && Object.keys(request ?? {}).length)

@@ -1,4 +1,4 @@
-import { durationOf } from "./encoding.js";
+import { durationOf, millisecondsIn } from "./encoding.js";
 import { bodyOf, FilaError, invalid, unavailable } from "./errors.js";
 import { deadline, jitter, now, sleep } from "./timers.js";
 import { Turns } from "./turns.js";
@@ -6,6 +6,7 @@ import { reportWarnings } from "./warnings.js";
 const TRY_TIMEOUT = 5000;
 const PAUSE_FIRST = 10, PAUSE_MOST = 500, RETRY_AFTER_MOST = 1000;
 const LAST_TRY = 250;
+const WAIT_MOST = 60000;
 const SLOWEST_BYTES_PER_MILLISECOND = 8;
 const BODY_MOST = 12 << 20;
 const WARN_AFTER = 1000, WARNINGS_APART = 10000;
@@ -30,8 +31,8 @@ export class Calls {
         this.complain = (problem) => this.warnOnce(problem, `fila: ${problem} (logged only once)`);
     }
     call(method, path, request, options = {}) {
-        const kind = options.wait ? "wait" : options.isPoll ? "poll" : method === "GET" || isWait(path) ? "look" : "change";
-        const answer = this.repeat(this.turns[kind], method, path, request, options);
+        const kind = options.isPoll ? "poll" : method === "GET" || isWait(path) ? "look" : "change";
+        const answer = this.repeat(this.turns[waitOf(request) ? "wait" : kind], method, path, request, options);
         return kind === "change" ? this.track(answer) : answer;
     }
     track(change) {
@@ -44,7 +45,7 @@ export class Calls {
         await Promise.allSettled(this.changes);
     }
     async repeat(turns, method, path, request, options) {
-        const { signal, wait = 0, timeout = this.timeout } = options;
+        const { signal, timeout = this.timeout } = options, wait = waitOf(request);
         let began = now(), body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
         const until = () => began + wait + timeout, unwatch = this.cluster.watch();
         const onDoubt = () => {
@@ -86,9 +87,8 @@ export class Calls {
                     if (now() > began + wait + WARN_AFTER)
                         this.warn(error);
                     await sleep(delay, signal);
-                    if (wait && request && "wait" in request) {
+                    if (wait)
                         body = JSON.stringify({ ...request, wait: durationOf("wait", Math.max(0, began + wait - now())) });
-                    }
                 }
             }
         }
@@ -153,6 +153,10 @@ export class Calls {
         this.warnedAt = now();
         this.logger.warn(`fila: calls have to wait: ${error.message}`);
     }
+}
+function waitOf(request) {
+    const wait = typeof request?.wait === "string" ? millisecondsIn(request.wait) : 0;
+    return wait > 0 && wait <= WAIT_MOST ? wait : 0;
 }
 const isWait = (path) => path.includes(":wait");
 const listIn = (path) => /tasks:dequeue/.test(path) ? "tasks" : /tasks:(batch|ack|nack|extend)$/.test(path) ? "results" : undefined;

@@ -108,7 +108,7 @@ export class Keeper {
         let isDoubtful = false;
         for (;;) {
             try {
-                const { tasks } = await this.calls.call("POST", this.path("dequeue?payloads=text"), { ...request, wait: durationOf("wait", wait) }, { wait, signal, onDoubt: () => isDoubtful = true });
+                const { tasks } = await this.calls.call("POST", this.path("dequeue?payloads=text"), { ...request, wait: durationOf("wait", wait) }, { signal, onDoubt: () => isDoubtful = true });
                 return this.hold(tasks, isDoubtful ? began : now());
             }
             catch (error) {

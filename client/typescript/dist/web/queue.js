@@ -39,7 +39,7 @@ export class Queue {
             for (let pause = POLL_FIRST;; pause = Math.min(2 * pause, POLL_MOST)) {
                 const places = Number(client.waits < WAITS_MOST), wait = places * Math.max(0, Math.min(until - now(), WAIT_MOST));
                 client.waits += places;
-                const answer = await client.calls.call("POST", `${this.path}/tasks:wait?payloads=text`, { task_id: id, wait: durationOf("timeout", wait) }, { wait, signal, isPoll: !wait }).finally(() => client.waits -= places);
+                const answer = await client.calls.call("POST", `${this.path}/tasks:wait?payloads=text`, { task_id: id, wait: durationOf("timeout", wait) }, { signal, isPoll: !wait }).finally(() => client.waits -= places);
                 const end = wordIn(answer.end), why = answer.reason && `: ${answer.reason}`;
                 if (end === "done") {
                     const { result, problem } = this.resultIn(answer);
