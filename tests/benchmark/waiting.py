@@ -74,9 +74,11 @@ async def peak_mib(protocol: str, kind: str, count: int, *, tls: bool) -> int:
         node.fila(*trust, "enqueue", "--queue", "ready", "--task-id", "a", "--payload", "x")
         async with Callers(node, authority.pem() if tls else "") as callers:
             call = callers.by_http if protocol == "HTTP" else callers.by_grpc
-            ended, waiting = await asyncio.wait([await call(REQUESTS[kind]) for _ in range(count)],
-                                                timeout=HOLD_SECONDS)
+            waiting: list[asyncio.Future[Any]] = []
             try:
+                for _ in range(count):
+                    waiting.append(await call(REQUESTS[kind]))
+                ended, _pending = await asyncio.wait(waiting, timeout=HOLD_SECONDS)
                 assert not ended, ended.pop().result()
                 answer = await (await call(queue_pb2.DequeueRequest(queue="ready", wait=MINUTE)))
                 assert "lease_token" in str(answer), answer
