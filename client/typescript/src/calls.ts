@@ -42,7 +42,7 @@ export class Calls {
   polledAt = -Infinity;
   private warnedAt = -Infinity;
   private readonly warnedOf = new Set<string>();
-  // Apart, so that polling holds up no other call. Those who make long waits limit them themselves.
+  // Apart, so that polling holds up no other call. A long wait would keep its turn, so its caller must limit those.
   private readonly turns = {poll: new Turns(16), look: new Turns(16), change: new Turns(32), wait: new Turns(Infinity)};
   private readonly changes = new Set<Promise<unknown>>();
 
@@ -179,9 +179,10 @@ export class Calls {
   }
 }
 
-/** How long the node may take on purpose. */
-function waitOf(request?: {wait?: unknown}): number {
-  const wait = typeof request?.wait === "string" ? millisecondsIn(request.wait) : 0;
+/** How long the node may take on purpose. It accepts a duration in both of these forms. */
+function waitOf(request?: {wait?: string | {seconds?: number; nanos?: number}}): number {
+  const asked = request?.wait;
+  const wait = typeof asked === "string" ? millisecondsIn(asked) : (asked?.seconds ?? 0) * 1000 + (asked?.nanos ?? 0) / 1e6;
   return wait > 0 && wait <= WAIT_MOST ? wait : 0;
 }
 

@@ -80,7 +80,10 @@ export class Producer {
 
   /**
    * Makes any other call of the HTTP API, such as call("POST", "queues/mail:pause", {}). It is repeated like the others,
-   * so give a dequeue, a purge or a redrive a request_id. A request's `wait` is added to the client's timeout.
+   * so give a dequeue, a purge or a redrive a request_id.
+   *
+   * A request's `wait` is added to the client's timeout. Each such call takes a connection, so use queue.wait for many tasks.
+   * close() waits for a dequeue to end.
    */
   async call<Response = Record<string, unknown>>(method: string, path: string, request?: object): Promise<Response> {
     if (/^(GET|DELETE)$/i.test(method) && Object.keys(request ?? {}).length) this.calls.complain(`${method} takes its fields in the path, after a "?"`);

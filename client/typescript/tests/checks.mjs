@@ -386,7 +386,7 @@ export async function aWaitOutlastsANodeWithTooManyWaits() {
 export async function aRawCallHasTimeForItsWaitAndCloseAwaitsIt() {
   const own = new Client({timeout: 1000, logger: quiet}), path = `queues/${name}/tasks`;
   const {id} = await queue.enqueue(1, {delay: 3600000});
-  const ending = own.call("POST", `${path}:wait`, {task_id: id, wait: "1.5s"});
+  const ending = own.call("POST", `${path}:wait`, {task_id: id, wait: {seconds: 1, nanos: 5e8}});
   const leased = own.call("POST", `${path}:dequeue`, {wait: "2s"});
   assert.equal((await ending).end, "TASK_END_UNSPECIFIED");
   await own.close();

@@ -26,7 +26,7 @@ class Calls {
         this.polledAt = -Infinity;
         this.warnedAt = -Infinity;
         this.warnedOf = new Set();
-        // Apart, so that polling holds up no other call. Those who make long waits limit them themselves.
+        // Apart, so that polling holds up no other call. A long wait would keep its turn, so its caller must limit those.
         this.turns = { poll: new turns_js_1.Turns(16), look: new turns_js_1.Turns(16), change: new turns_js_1.Turns(32), wait: new turns_js_1.Turns(Infinity) };
         this.changes = new Set();
         /** For the warnings of nodes. A keeper passes them on to its client. */
@@ -169,9 +169,10 @@ class Calls {
     }
 }
 exports.Calls = Calls;
-/** How long the node may take on purpose. */
+/** How long the node may take on purpose. It accepts a duration in both of these forms. */
 function waitOf(request) {
-    const wait = typeof request?.wait === "string" ? (0, encoding_js_1.millisecondsIn)(request.wait) : 0;
+    const asked = request?.wait;
+    const wait = typeof asked === "string" ? (0, encoding_js_1.millisecondsIn)(asked) : (asked?.seconds ?? 0) * 1000 + (asked?.nanos ?? 0) / 1e6;
     return wait > 0 && wait <= WAIT_MOST ? wait : 0;
 }
 /** By its path, because that is all that Client.call gets from the user. */

@@ -33,7 +33,10 @@ export declare class Producer {
     }): Promise<Receipt[]>;
     /**
      * Makes any other call of the HTTP API, such as call("POST", "queues/mail:pause", {}). It is repeated like the others,
-     * so give a dequeue, a purge or a redrive a request_id. A request's `wait` is added to the client's timeout.
+     * so give a dequeue, a purge or a redrive a request_id.
+     *
+     * A request's `wait` is added to the client's timeout. Each such call takes a connection, so use queue.wait for many tasks.
+     * close() waits for a dequeue to end.
      */
     call<Response = Record<string, unknown>>(method: string, path: string, request?: object): Promise<Response>;
     /** Waits for the enqueues and other changes that have begun, and closes the connections. A program can also end without it. */

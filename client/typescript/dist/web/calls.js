@@ -155,7 +155,8 @@ export class Calls {
     }
 }
 function waitOf(request) {
-    const wait = typeof request?.wait === "string" ? millisecondsIn(request.wait) : 0;
+    const asked = request?.wait;
+    const wait = typeof asked === "string" ? millisecondsIn(asked) : (asked?.seconds ?? 0) * 1000 + (asked?.nanos ?? 0) / 1e6;
     return wait > 0 && wait <= WAIT_MOST ? wait : 0;
 }
 const isWait = (path) => path.includes(":wait");
