@@ -187,6 +187,16 @@ class Keepers(unittest.IsolatedAsyncioTestCase):
             self.work("mail", 10, 1, 0.015)
         self.assertEqual(await self.window.room("mail"), 8)
 
+    async def test_keep_a_reserve_that_they_asked_for_down_to_half_the_least_pace(self) -> None:
+        # After these pauses, 8 and 4 tasks have ended in the last 0.1 s.
+        for queue, pause, verdict in ("asked", 0.03, ""), ("asked", 0.07, link.UNBEGUN), ("idle", 0.03, link.UNBEGUN):
+            self.setUp()
+            self.work("mail", math.inf, 5, 0.02)
+            self.take("mail", *8 * [math.inf])
+            self.assertEqual(await self.window.room("asked"), 10)
+            self.now += pause
+            self.assertEqual(self.take(queue, math.inf)[0].verdict, verdict, (queue, pause))
+
     async def test_give_all_queues_the_same_room_until_the_urgent_one_is_idle(self) -> None:
         self.work("urgent", 5, 1, 0.3)
         self.assertEqual([await self.window.room(queue) for queue in ("urgent", "plain")], [2, 2])

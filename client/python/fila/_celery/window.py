@@ -46,6 +46,7 @@ class Window:
         self._look: Optional[asyncio.TimerHandle] = None
         self._changed = asyncio.Event()
         self._waiting: Optional[str] = None  # the queue in room()
+        self._asked_pace: Dict[str, int] = {}  # for the queue that last got room, until its answer
 
     def set_limit(self, count: int) -> None:
         self._limit = min(count or TICKETS_MOST, TICKETS_MOST)
@@ -73,7 +74,7 @@ class Window:
             self._waiting = queue
             self._changed.clear()
             await self._changed.wait()
-        self._waiting = None
+        self._waiting, self._asked_pace = None, {queue: self._pace()}
         return 1 if _clock.now() < self.paused_until.get(queue, -math.inf) + PACE_SECONDS else wanted
 
     def prefetch(self, count: int) -> int:
@@ -88,7 +89,10 @@ class Window:
         if needs_slot or least <= known or self._sent >= until or (not tasks and self._pace()):
             window = len(self._reserve) + len(tasks) + min(self._limit, RESERVE_MOST) + self._pace()
             self._patience[queue] = 0.0 if needs_slot else least, self._sent + window
-        if self._free() + self._pace() <= 0 or queue in self.overtaken:
+        # Half the least pace keeps a reserve that was asked for. Otherwise a worker near the least would return many
+        # tasks, often from the same queue.
+        pace = self._pace(RESERVE_LEAST // 2 if self._asked_pace.pop(queue, 0) else RESERVE_LEAST)
+        if self._free() + pace <= 0 or queue in self.overtaken:
             return self.give_back(lease for lease, _ in tasks)
         for lease, _ in tasks:
             lease.taken_at = _clock.now()
@@ -198,9 +202,9 @@ class Window:
         self._busy_share = 1 - max(self._credit - self._sent, 0) / self._slots if self._slots else 1.0
         return self._worked
 
-    def _pace(self) -> int:
+    def _pace(self, least: int = RESERVE_LEAST) -> int:
         count = _count_after(self._settled_at, _clock.now() - PACE_SECONDS)
-        return count if count >= RESERVE_LEAST else 0
+        return count if count >= least else 0
 
     def _wanted(self, queue: str) -> int:
         """All queues share the least patience. Otherwise one would fill the worker, and leave the others few turns."""
