@@ -42,7 +42,7 @@ export class Calls {
   polledAt = -Infinity;
   private warnedAt = -Infinity;
   private readonly warnedOf = new Set<string>();
-  // Apart, so that polling holds up no other call. A long wait would keep its turn, so its caller must limit those.
+  // Apart, so that polling holds up no other call. Long waits would hold their turns, so they take none; their callers limit them.
   private readonly turns = {poll: new Turns(16), look: new Turns(16), change: new Turns(32), wait: new Turns(Infinity)};
   private readonly changes = new Set<Promise<unknown>>();
 

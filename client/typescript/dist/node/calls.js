@@ -26,7 +26,7 @@ class Calls {
         this.polledAt = -Infinity;
         this.warnedAt = -Infinity;
         this.warnedOf = new Set();
-        // Apart, so that polling holds up no other call. A long wait would keep its turn, so its caller must limit those.
+        // Apart, so that polling holds up no other call. Long waits would hold their turns, so they take none; their callers limit them.
         this.turns = { poll: new turns_js_1.Turns(16), look: new turns_js_1.Turns(16), change: new turns_js_1.Turns(32), wait: new turns_js_1.Turns(Infinity) };
         this.changes = new Set();
         /** For the warnings of nodes. A keeper passes them on to its client. */
