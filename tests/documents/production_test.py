@@ -103,8 +103,10 @@ def installing_starts_no_node(site):
 def the_cluster_forms(site):
     site.follow("make-certificates.sh")
     site.follow("add_caller")
-    status = site.follow("fila status")
-    assert len(re.findall(r"(?m)^\d .*(leader|follower)", status)) == 3, status
+    site.follow("fila queue create")
+    roles = re.compile(r"(?m)^\d .*(leader|follower)")
+    wait_until("the status shows a leader and two followers",
+               lambda: sorted(roles.findall(site.type("fila status"))) == ["follower", "follower", "leader"])
     for node in site.nodes:
         node.as_root("systemctl is-enabled fila; test $(stat -c %U /var/lib/fila/LOCK) = fila")
 
