@@ -106,7 +106,7 @@ def the_cluster_forms(site):
     site.follow("fila queue create")
     roles = re.compile(r"(?m)^\d .*(leader|follower)")
     wait_until("the status shows a leader and two followers",
-               lambda: sorted(roles.findall(site.type("fila status"))) == ["follower", "follower", "leader"])
+               lambda: sorted(roles.findall(site.type("fila status"))) == ["follower", "follower", "leader"], 15)
     for node in site.nodes:
         node.as_root("systemctl is-enabled fila; test $(stat -c %U /var/lib/fila/LOCK) = fila")
 
