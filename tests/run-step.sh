@@ -22,6 +22,10 @@ unset PYTHONDONTWRITEBYTECODE
 # Some of these unit tests expect a request to arrive before a real deadline, at most a few seconds away.
 # shellcheck disable=SC2034
 readonly deadlines='CliTest.*:Client.*:WorkerTest.*:HttpServerTest.*:ApiQueue.MoreLargeEnqueues*'
+# These unit tests can stop a mesh during a handshake, and then gRPC 1.51 never shuts down. The leak checker overlooks a
+# running thread whose id an earlier one had. So they get a process of their own, which ends before ids repeat.
+# shellcheck disable=SC2034
+readonly meshes='Mesh*:OldPeer.*:Probe.*:SameId.*'
 
 # listed SEPARATOR FILE: prints the names of tests in the file, joined.
 listed() { grep '^[^#]' "$2" | paste -sd "$1"; }
