@@ -84,6 +84,13 @@ class LineSocket {
     }
     return buffer_.empty() && ended_;
   }
+  // The same, but ignores any data before the end.
+  bool ClosesWithin(absl::Duration bound) {
+    const absl::Time end = absl::Now() + bound;
+    while (Fill(end)) {
+    }
+    return ended_;
+  }
 
   void Close() {
     if (fd_ >= 0) close(fd_);
@@ -116,8 +123,11 @@ class LineSocket {
 // Where a client waits for replies.
 class LineListener {
  public:
-  explicit LineListener(const char* host = "127.0.0.1") : fd_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
-    sockaddr_in address = OnLoopback(0, host);
+  explicit LineListener(const char* host = "127.0.0.1", int port = 0)
+      : fd_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+    const int on = 1;
+    setsockopt(fd_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+    sockaddr_in address = OnLoopback(port, host);
     bind(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof(address));
     listen(fd_, 128);
     socklen_t size = sizeof(address);

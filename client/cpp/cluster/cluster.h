@@ -149,6 +149,7 @@ class Cluster {
   static bool Unanswered(const Peer& peer, absl::Duration longer_than);
   // Whether a slow network explains why its question is still unanswered.
   bool MayBeSlow(const Peer& peer) const;
+  NodePtr NodeForQuestion(const std::string& address, absl::Duration timeout) const;
   // Sends one if the peer's answer is late.
   void SendScout(const PeerPtr& peer);
   void OnScoutAnswered(const PeerPtr& peer, const std::string& from);

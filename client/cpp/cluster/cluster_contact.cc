@@ -15,6 +15,8 @@ constexpr absl::Duration kQuestionTimeout = absl::Seconds(20);
 constexpr absl::Duration kDeliveryTime = absl::Seconds(10);
 // The time between new connections to one address.
 constexpr absl::Duration kRenewalPause = absl::Seconds(2);
+// Time for the next tick of a search to drop a node whose question has failed.
+constexpr absl::Duration kTimeToDrop = absl::Milliseconds(250);
 
 }  // namespace
 
@@ -23,8 +25,10 @@ void Cluster::Ask(const PeerPtr& peer) {
   if ((peer->asked && !outdated) || peer->forgotten || runtime_.stopping) return;
   const SteadyTime now = std::chrono::steady_clock::now();
   const bool was_chosen = peer->node == chosen();
+  // A scout that took over has lost its connection, and would give the next handshake too little time.
+  const bool hasty = peer->silent && peer->node->connect_timeout() < Node::kConnectTimeout && !peer->node->connected();
   // After each failed look-up of a name, gRPC waits longer for the next, up to two minutes. A new channel starts over.
-  if (outdated || (peer->node->failing() && now > Later(peer->renewed_at, kRenewalPause))) {
+  if (outdated || hasty || (peer->node->failing() && now > Later(peer->renewed_at, kRenewalPause))) {
     Replace(peer, std::make_shared<Node>(peer->node->address(), runtime_.options.security));
   }
   if (IsChecked(*peer) && !peer->node->connected()) {
@@ -64,6 +68,12 @@ bool Cluster::MayBeSlow(const Peer& peer) const {
   return peer.asked && !Unanswered(peer, allowed);
 }
 
+// gRPC 1.51 goes on connecting after a channel is dropped, and if it succeeds, never closes the socket. So this node's
+// attempts end soon after the question. Not before the node is dropped, or gRPC would begin another.
+Cluster::NodePtr Cluster::NodeForQuestion(const std::string& address, absl::Duration timeout) const {
+  return std::make_shared<Node>(address, runtime_.options.security, timeout + kTimeToDrop);
+}
+
 void Cluster::SendScout(const PeerPtr& peer) {
   if (!Unanswered(*peer, patience_.Lateness())) return;
   peer->silent = true;
@@ -71,8 +81,9 @@ void Cluster::SendScout(const PeerPtr& peer) {
   const SteadyTime now = std::chrono::steady_clock::now();
   if (peer->scout != nullptr || now < Later(peer->scouted_at, kRenewalPause)) return;
   peer->scouted_at = now;
-  peer->scout = std::make_shared<Node>(peer->node->address(), runtime_.options.security);
-  AskStatus(runtime_, peer->scout, patience_.ForNewConnection(), [this, peer](const StatusAnswer& answer) {
+  const absl::Duration timeout = patience_.ForNewConnection();
+  peer->scout = NodeForQuestion(peer->node->address(), timeout);
+  AskStatus(runtime_, peer->scout, timeout, [this, peer](const StatusAnswer& answer) {
     peer->unreachable = !answer.status.ok();
     if (peer->unreachable) return Retire(std::exchange(peer->scout, nullptr));
     // If the node has just woken up, the old connection is about to answer, too.

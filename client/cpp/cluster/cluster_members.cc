@@ -92,8 +92,9 @@ void Cluster::AskInRollCall(const std::string& address) {
     SwitchCluster(ended.cluster_id);
     Ask(ended.suspect);
   };
-  auto node = std::make_shared<Node>(address, runtime_.options.security);
-  AskStatus(runtime_, node, std::max(kRollCall, patience_.ForNewConnection()), on_answer);
+  const absl::Duration timeout = std::max(kRollCall, patience_.ForNewConnection());
+  NodePtr node = NodeForQuestion(address, timeout);
+  AskStatus(runtime_, node, timeout, on_answer);
   Retire(std::move(node));
 }
 

@@ -12,7 +12,6 @@
 namespace fila::client {
 namespace {
 
-constexpr int kConnectTimeoutMs = 20'000;
 constexpr int kReconnectFirstMs = 100;  // the minimum that gRPC allows
 constexpr int kReconnectMostMs = 500;
 constexpr int kLookUpPauseMs = 1000;  // gRPC's default is 30 s
@@ -27,10 +26,11 @@ TlsContents TlsOf(const std::shared_ptr<const Security>& security) {
   return security == nullptr ? TlsContents() : security->Reread().tls;
 }
 
-std::shared_ptr<grpc::Channel> ConnectWith(const std::string& address, const TlsContents& tls) {
+std::shared_ptr<grpc::Channel> ConnectWith(const std::string& address, const TlsContents& tls,
+                                           absl::Duration timeout = Node::kConnectTimeout) {
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kReconnectFirstMs);
-  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kConnectTimeoutMs);
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, static_cast<int>(absl::ToInt64Milliseconds(timeout)));
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kReconnectMostMs);
   arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kLookUpPauseMs);
   // Otherwise the channels of a process share connections, and their delays after a failure.
@@ -49,11 +49,12 @@ std::shared_ptr<grpc::Channel> Connect(const std::string& address, const std::sh
   return ConnectWith(address, TlsOf(security));
 }
 
-Node::Node(std::string address, std::shared_ptr<const Security> security)
+Node::Node(std::string address, std::shared_ptr<const Security> security, absl::Duration connect_timeout)
     : address_(std::move(address)),
       security_(std::move(security)),
       tls_(TlsOf(security_)),
-      channel_(ConnectWith(address_, tls_)) {
+      connect_timeout_(connect_timeout),
+      channel_(ConnectWith(address_, tls_, connect_timeout)) {
   connections_.emplace_back(channel_);
 }
 

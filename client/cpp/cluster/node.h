@@ -14,6 +14,7 @@
 #include <string>
 #include <unordered_map>
 
+#include "absl/time/time.h"
 #include "client/cpp/base/failure.h"
 #include "fila/security.h"
 #include "fila/v1/admin.grpc.pb.h"
@@ -63,11 +64,15 @@ class Node {
  public:
   using Ptr = std::shared_ptr<Node>;
 
-  Node(std::string address, std::shared_ptr<const Security> security);
+  static constexpr absl::Duration kConnectTimeout = absl::Seconds(20);
+
+  // `connect_timeout`: for each attempt of the main connection.
+  Node(std::string address, std::shared_ptr<const Security> security, absl::Duration connect_timeout = kConnectTimeout);
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
 
   const std::string& address() const { return address_; }
+  absl::Duration connect_timeout() const { return connect_timeout_; }
   // The state of the main connection.
   bool connected() const { return channel_->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY; }
   bool failing() const { return channel_->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_TRANSIENT_FAILURE; }
@@ -123,6 +128,7 @@ class Node {
   const std::string address_;
   const std::shared_ptr<const Security> security_;
   const TlsContents tls_;
+  const absl::Duration connect_timeout_;
   const std::shared_ptr<grpc::Channel> channel_;
   std::atomic<bool> outdated_{false};
   std::atomic<uint64_t> answers_{0};

@@ -117,11 +117,10 @@ struct FakeCluster {
 
 class FakeNode {
  public:
-  FakeNode(FakeCluster& cluster, uint32_t id)
+  FakeNode(FakeCluster& cluster, uint32_t id, int port = 0)
       : cluster_(cluster), id_(id), queue_(*this), status_(*this), admin_(*this) {
     grpc::ServerBuilder builder;
-    int port = 0;
-    builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
+    builder.AddListeningPort(absl::StrCat("127.0.0.1:", port), grpc::InsecureServerCredentials(), &port);
     builder.RegisterService(&health_);
     builder.RegisterService(&queue_);
     builder.RegisterService(&status_);
