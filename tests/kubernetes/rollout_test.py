@@ -22,7 +22,7 @@ Done = subprocess.CompletedProcess[str]
 
 
 class Processes(ControlPlane):
-    """The node of the image fila:broken does not start, and the `fila` of fila:old lacks `cluster can-stop`."""
+    """The node of the image fila:broken does not start."""
 
     def __init__(self, cluster: Cluster) -> None:
         super().__init__()
@@ -55,8 +55,6 @@ class Processes(ControlPlane):
     def execute(self, pod: str, command: list[str]) -> Done:
         if not self.runs(pod):
             return Done(command, 1, "", "the container is not running\n")
-        if self.image(pod) == "fila:old":
-            command = [word.replace("can-stop", "unknown") for word in command]
         address = self.cluster.address(int(pod[-1]))
         variables = {"PATH": f"{FILA.parent}:{os.defpath}", "FILA_SERVERS": address,
                      "FILA_PORT": address.partition(":")[2]}
@@ -139,13 +137,20 @@ class Rollout(unittest.TestCase):
         self.script(f"{ROLL_OUT} --wait 20")
         self.assert_all_run("fila")
 
-    def test_compose_upgrades_an_old_release_and_begins_with_the_node_that_is_down(self) -> None:
-        self.begin("fila:old")
+    def test_compose_begins_with_the_node_that_is_down(self) -> None:
+        self.begin("fila")
         self.cluster.kill(3)
-        self.apply("fila")
+        self.apply("fila:2")
         self.assertIn("no node can stop", self.script("docker/rolling-restart.sh --wait 1 node1", code=1))
         self.script("docker/rolling-restart.sh node1 node3")
         self.assertEqual((self.set.deleted, self.set.left), (["fila-3", "fila-1"], [2]))
+
+    def test_compose_says_so_if_no_container_runs(self) -> None:
+        self.begin("fila", size=1)
+        self.cluster.kill(1)
+        said = self.script("docker/rolling-restart.sh --wait 1", code=1)
+        self.assertIn("Without node1: fila cluster can-stop got no answer in any container", said)
+        self.assertEqual(self.set.deleted, [])
 
     def test_the_only_node_is_restarted_anyway(self) -> None:
         self.begin("fila", size=1)

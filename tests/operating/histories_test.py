@@ -1,15 +1,13 @@
 #!/usr/bin/python3
 """Disks disagree: they have run elsewhere, or come from snapshots. The operator does what `fila status` says."""
 
-import subprocess
 import sys
-import unittest
 
 sys.path.append(f"{sys.path[0]}/..")
 
 from adviser import Operator
-from harness import TOP, main, wait_until
-from harness.cluster import FILAD, Cluster, Refused
+from harness import main, wait_until
+from harness.cluster import Cluster, Refused
 from harness.manual import commands
 from mistakes_test import ALL, Mistakes, add, lose, start_alone, wait_for_status
 
@@ -207,29 +205,6 @@ class OneHistory(Mistakes):
         cluster.start(3)
         wait_for_status(cluster, f"does not answer at {cluster.address(4)}")
         self.assertEqual(len(self.assert_heals(cluster, {"kept"})), 1)
-
-
-class DuringAnUpgrade(unittest.TestCase):
-    def test_a_recovery_waits_until_the_survivor_is_upgraded(self):
-        release = subprocess.check_output([TOP / "tests/releases/build-release.sh", "0.4.0"], text=True).strip()
-        cluster = Cluster()
-        self.addCleanup(cluster.close)
-        cluster._command[0] = f"{release}/filad"
-        add(cluster.start_all(), "kept")
-        cluster.fila("cluster", "verify")
-        lose(cluster, 1, 2)
-        cluster._command[0] = FILAD
-        cluster.start(1)
-        cluster.start(2)
-        wait_until("both are wiped", lambda: str(cluster.view(1)).count("too few voters are left") >= 4)
-        for node in 1, 3:
-            wait_until("it refuses",
-                       lambda: "0.5.0" in cluster.run("--server", cluster.address(node), "cluster", "recover").stderr)
-        cluster.stop(3)
-        cluster.start(3)
-        wait_for_status(cluster, "fila cluster recover")
-        cluster.fila("cluster", "recover")
-        self.assertEqual(cluster.task_ids("default"), {"kept"})
 
 
 if __name__ == "__main__":

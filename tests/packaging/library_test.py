@@ -7,6 +7,7 @@ Without --compile, the project that uses add_subdirectory is only configured, be
 """
 
 import functools
+import json
 import os
 import pathlib
 import re
@@ -27,17 +28,12 @@ PAGE = "docs/clients/cpp.md"
 # A shared library beside the example. Its own headers have names that Fila uses too, and come last in the search.
 SHOP = {
     "own/client/client.h": 'inline const char* Own() { return "from the shop"; }\n',
-    "own/common/version.h": "inline constexpr int kShopVersion = 1;\n",
     "own/common/base/uuid.h": '#error "Fila has included a header of the shop"\n',
     "plugin.cc": """
 #define FILA_CLIENT_H_  // the guard of a wrapper
 #include "client/client.h"
-#include "client/worker.h"  // still Fila's
-#include "common/ip_address.h"
-#include "common/version.h"
-bool Add() {
-  return kShopVersion && fila::IpAddress::Parse("::1") && fila::client::Client({}).Enqueue("examples", Own()).ok();
-}
+#include "fila/worker.h"
+bool Add() { return fila::client::Client({}).Enqueue("examples", Own()).ok(); }
 """,
     "fila/types.h": '#error "Fila has included a header of the shop"\n',
     "module.cc": """
@@ -60,11 +56,12 @@ target_link_libraries(module PRIVATE fila::shared)
 AROUND_THE_PAGE = """
 #include <iostream>
 #include "fila/pages.h"
+#include "fila/worker.h"
 using namespace fila::client;
-extern Client client;
+Client client;
 std::string id;
 std::vector<std::string> addresses;
-void WritePage(const std::string&, int);
+void WritePage(const std::string&, int) {}
 """
 
 
@@ -134,7 +131,8 @@ def install(folder):
 
 def find_package(folder):
     # A project that asks for an earlier version must find it too.
-    earlier = "".join(f"\nfind_package(fila {version} REQUIRED)" for version in ("0.2", "0.3", "0.4", "0.5"))
+    releases = json.loads((TOP / "tests/releases/releases.json").read_text())
+    earlier = "".join(f"\nfind_package(fila {release['name'].split('-')[0]} REQUIRED)" for release in releases)
     commands = configure(folder, "{}" + earlier, f"-DCMAKE_PREFIX_PATH={install(folder)}")
     assert f"{TOP}/" not in commands, "the project needs the tree"
     build_and_run(folder)
@@ -169,17 +167,27 @@ def a_producer_can_be_cpp17(folder):
     output_of("c++", "-std=c++17", "-fsyntax-only", EXAMPLE / "producer.cc", *flags, seconds=None)
 
 
-def released_paths_and_the_page_compile(folder):
-    released = {name.removeprefix("fila/") for path in TOP.glob("tests/releases/programs/*/headers.txt")
-                for name in path.read_text().split() if not name.endswith(".pb.h")}
+def the_page_compiles_and_its_listing_prints_ids(folder):
     parts = [block for block in blocks_of(PAGE) if "#include" not in block and "cmake_" not in block]
-    assert len(released) > 70 and len(parts) > 3
-    code = "".join(f'#include "{name}"\n' for name in sorted(released)) + AROUND_THE_PAGE + "".join(
+    assert len(parts) > 3
+    [listing] = (number for number, part in enumerate(parts) if "ListTasks" in part)
+    code = AROUND_THE_PAGE + "".join(
         part if part.startswith("Verdict ") else f"absl::Status Part{number}() {{\n{part}return {{}};\n}}\n"
         for number, part in enumerate(parts))
-    write(folder, {"all.cc": code})
-    output_of("c++", "-std=c++20", "-fsyntax-only", "-DGLOG_USE_GLOG_EXPORT", folder / "all.cc",
-              *pkg_config(folder, "--cflags"), seconds=None)
+    write(folder, {"page.cc": code + f"int main() {{ return !Part{listing}().ok(); }}\n"})
+    output_of("c++", "-std=c++20", "page.cc", *pkg_config(folder, "--cflags", "--libs"), cwd=folder, seconds=None)
+    with Cluster((1,)) as cluster:
+        ids = ["first", "second", "third"]
+        for task_id in ids:
+            cluster.client.enqueue("mail", "", id=task_id)
+        printed = output_of(folder / "a.out", env=cluster.environment)
+        assert sorted(printed.splitlines()) == ids, printed
+
+
+def only_public_headers_are_installed(folder):
+    headers = install(folder) / "include/fila"
+    installed = {str(path.relative_to(headers)) for path in headers.rglob("*.h") if not path.name.endswith(".pb.h")}
+    assert installed == set(re.findall(r"client/cpp/include/(fila/\w+\.h)", (TOP / PAGE).read_text())), installed
 
 
 def in_folder(test):
@@ -189,6 +197,7 @@ def in_folder(test):
 
 if __name__ == "__main__":
     builds = {"FindPackage": find_package, "AddSubdirectory": add_subdirectory, "Cpp17": a_producer_can_be_cpp17,
-              "PkgConfig": readme_links_through_pkg_config, "OldPathsAndThePage": released_paths_and_the_page_compile}
+              "PkgConfig": readme_links_through_pkg_config, "ThePage": the_page_compiles_and_its_listing_prints_ids,
+              "Headers": only_public_headers_are_installed}
     tests = {f"Library.{name}": functools.partial(in_folder, test) for name, test in builds.items()}
     sys.exit(run({"Library.PageShowsTheExample": page_shows_the_example, **tests}, patterns=()))

@@ -12,10 +12,9 @@ sys.path.append(f"{sys.path[0]}/..")
 
 from contents import FLAGS, LARGE, encoded
 from harness import FILAD, PATIENCE_SECONDS, TOP, main, wait_until
-from history_checks import HistoryChecks
-from history_contents import HistoryContents
 from nodes import IDS, Nodes
-from releases import RELEASES
+from recorded import LastContents, checks_of
+from releases import LAST
 from releases_test import StoredData
 
 EMULATED = TOP / "build/arm64/emulated"
@@ -38,10 +37,10 @@ class MixedNodes(Nodes):
         return super().fila("--timeout", f"{PATIENCE_SECONDS}s", *arguments)  # emulation is slow
 
 
-class Mixed(HistoryChecks, StoredData):
+class Mixed(*checks_of(LAST), StoredData):
     """The tests of the last release's data, and more on new data."""
 
-    release, arm = RELEASES[-1], None
+    release, arm = LAST, None
     test_its_backup_restores_whole = StoredData.check_backup
 
     def start(self, flags=(), seconds_later=60):
@@ -59,7 +58,7 @@ class Mixed(HistoryChecks, StoredData):
 
     def test_new_data_is_the_same_and_its_backup_restores_with_swapped_roles(self):
         self.start(FLAGS)
-        contents = HistoryContents(self.nodes, self.release)
+        contents = LastContents(self.nodes)
         contents.fill_first_half()
         contents.fill_second_half()
         contents.add_ready_lanes()

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Builds filad and fila of releases from git, once, and prints the folders that have them.
+# Builds filad and fila of a release from git, once, and prints the folder that has them.
 #
-# usage: tests/releases/build-release.sh [--check | --names] NAME…
+# usage: tests/releases/build-release.sh [--check] NAME
 #
-# A NAME is a name from releases.json such as 0.4.0, at least seven digits of that release's commit, last, or earlier.
-# --check only fails if one can't be had here, and --names only prints their names.
-# Builds are kept in ~/.cache/fila/releases/SHORT_COMMIT. If FILA_RELEASES names another folder with that layout, it is used instead.
+# NAME is last, a name from releases.json such as 0.6.0, or at least seven digits of that release's commit.
+# --check only fails if the release can't be had here.
+# Builds are kept in ~/.cache/fila/releases, each under the first eight digits of its commit. If FILA_RELEASES names another
+# folder with that layout, it is used instead.
 set -euo pipefail
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../.."
 # shellcheck source=scripts/configure.sh
@@ -21,12 +22,11 @@ fail() {
 # Without Python, because run-tests.sh asks before it installs anything.
 field() { sed -n "s/^ *\"$1\": \"\(.*\)\",$/\1/p" tests/releases/releases.json; }
 
-# Prints the name, commit and short commit of each release that the word stands for.
-releases_of() {
-  paste -d ' ' <(field name) <(field commit) <(field short_commit) | case $1 in
-    last) tail -n 1 ;;
-    earlier) head -n -1 ;;
-    *) awk -v word="$1" '$1 == word "" || (length(word) >= 7 && index($2, word) == 1)' | grep . ||
+commit_of() {
+  case $1 in
+    last) field commit | tail -n 1 ;;
+    *) paste <(field name) <(field commit) |
+      awk -v word="$1" '$1 == word "" || (length(word) >= 7 && index($2, word) == 1) { print $2 }' | grep . ||
       fail "tests/releases/releases.json has no release $1" ;;
   esac
 }
@@ -36,7 +36,7 @@ is_built() { [[ -x $tree/build/release/bin/filad && -x $tree/build/release/bin/f
 # The last release gets main's flags, so that ccache has the files that are unchanged since. Nobody can fix a warning in a
 # release, so even in CI, warnings are errors only on the system where it is known to have none.
 is_strict() {
-  [[ $(releases_of last) == "$name "* ]] &&
+  [[ $(commit_of last) == "$commit" ]] &&
     CI='' bash -c 'source scripts/packages.sh && source scripts/configure.sh && fila_is_strict'
 }
 
@@ -56,17 +56,15 @@ build() {
   ) </dev/null >&2
 }
 
-only=''
-case ${1:-} in --check | --names) only=$1 && shift ;; esac
-(($#)) || fail "usage: tests/releases/build-release.sh [--check | --names] NAME…"
-for word; do releases_of "$word"; done | while read -r name commit short_commit; do
-  [[ $only != --names ]] || { echo "$name" && continue; }
-  tree=$(realpath -m "${FILA_RELEASES:-$fila_shared_cache/releases}/$short_commit")
-  if [[ -n ${FILA_RELEASES:-} ]]; then
-    [[ $only == --check ]] || is_built || fail "$tree/build/release/bin lacks filad or fila; unset FILA_RELEASES to build them"
-  else
-    git cat-file -e "$commit^{commit}" 2>/dev/null || fail "git does not have $commit; try \`git fetch --unshallow\`"
-    [[ $only == --check ]] || build
-  fi
-  [[ $only == --check ]] || echo "$tree/build/release/bin"
-done
+check=false
+[[ ${1:-} != --check ]] || { check=true && shift; }
+(($# == 1)) || fail "usage: tests/releases/build-release.sh [--check] NAME"
+commit=$(commit_of "$1")
+tree=$(realpath -m "${FILA_RELEASES:-$fila_shared_cache/releases}/${commit:0:8}")
+if [[ -n ${FILA_RELEASES:-} ]]; then
+  $check || is_built || fail "$tree/build/release/bin lacks filad or fila; unset FILA_RELEASES to build them"
+else
+  git cat-file -e "$commit^{commit}" 2>/dev/null || fail "git does not have $commit; try \`git fetch --unshallow\`"
+  $check || build
+fi
+$check || echo "$tree/build/release/bin"

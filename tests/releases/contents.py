@@ -1,4 +1,4 @@
-"""Fills the cluster of a release with some of everything that it can store."""
+"""Fills the cluster of the last release with some of everything that it can store."""
 
 import base64
 
@@ -20,9 +20,8 @@ def encoded(payload):
 class Contents:
     """Makes the calls, and notes in `expected` what a later version must know of them."""
 
-    def __init__(self, nodes, release):
+    def __init__(self, nodes):
         self._nodes = nodes
-        self._has_settings = release["formats"]["store"] >= 5
         self._states = {}
         self.expected = {"queues": {}, "enqueues": [], "dequeues": [], "leases": [], "acks": []}
 
@@ -41,12 +40,10 @@ class Contents:
         self.expected["tasks"] = [self._nodes.task(*key) for key in self._states]
         for found, state in zip(self.expected["tasks"], self._states.values()):
             assert found["task"]["state"] == f"TASK_STATE_{state}", (found, state)
-        self.expected["schedules"] = self._nodes.call("ListSchedules")["schedules"] if self._has_settings else []
+        self.expected["schedules"] = self._nodes.call("ListSchedules")["schedules"]
 
     def add_ready_lanes(self):
-        """0.1.0 aborts within a second of this call, so it must be the last one, and is in no backup."""
-        if not self._has_settings:
-            return
+        """The last call, which is in no backup."""
         orders = {"plain": {}, "a-1": {"group": "a"}, "b-1": {"group": "b"}, "a-2": {"group": "a"},
                   "important": {"priority": 3}, "urgent": {"priority": 9, "group": "c"}}
         tasks = [{"task_id": task_id, "payload": encoded(task_id.encode()), **orders[task_id]} for task_id in orders]
@@ -62,10 +59,9 @@ class Contents:
         self.expected["queues"][queue] = {"settings": {"max_attempts": MAX_ATTEMPTS, "dedup_window": f"{7 * DAY}s"}}
         self._add_settled(queue)
         self._add_waiting(queue)
-        if self._has_settings:
-            self._add_tuned(f"{queue}-tuned")
-            self._add_lanes(f"{queue}-lanes")
-            self._add_schedules(queue)
+        self._add_tuned(f"{queue}-tuned")
+        self._add_lanes(f"{queue}-lanes")
+        self._add_schedules(queue)
 
     def _add_settled(self, queue):
         """Leaves no task ready."""
@@ -96,7 +92,7 @@ class Contents:
         self._lease(queue, lease_duration="1s")
         wait_until("a lease has expired", lambda: self._nodes.task(queue, "timed-out")["attempts"])
         self._nack(retried, "READY", reason="once more")
-        self._nack(released, "READY", **({"not_begun": True} if self._has_settings else {}))
+        self._nack(released, "READY", not_begun=True)
         assert self._nodes.call("RedriveTasks", queue=queue, task_ids=["redriven"])["redriven"] == "1"
         self._states[queue, "redriven"] = "READY"
         self._add(queue, "ready", headers={"from": "São Paulo", "empty": ""})
@@ -121,7 +117,6 @@ class Contents:
         self.expected["queues"][queue] = {"settings": settings, "enqueues_paused": True}
 
     def _add_lanes(self, queue):
-        """Only delayed tasks: see add_ready_lanes."""
         settings = self._nodes.call("CreateQueue", queue=queue, settings={"ordered_groups": True})["settings"]
         self.expected["queues"][queue] = {"settings": settings}
         self._add(queue, "grouped", "DELAYED", group="a", delay=f"{DAY}s")
@@ -149,8 +144,7 @@ class Contents:
         self._states[task["queue"], task["task_id"]] = "LEASED"
 
     def _ack(self, task):
-        result = encoded(b"the result") if self._has_settings else ""
-        assert self._nodes.settle("Ack", task, result) == "ACK_STATUS_OK"
+        assert self._nodes.settle("Ack", task, encoded(b"the result")) == "ACK_STATUS_OK"
         self.expected["acks"].append(task)
         self._states[task["queue"], task["task_id"]] = "ACKED"
 

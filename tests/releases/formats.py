@@ -62,7 +62,8 @@ class Formats(unittest.TestCase):
         formats = RELEASES[-1]["formats"]
         self.assertEqual(constant(self.sources, *NEWEST["peer"]), formats["peer"],
                          "a release refuses a higher peer format")
-        self.assertLessEqual(constant(self.sources, HANDSHAKE, "kPeerApplyVersionMin"), formats["apply"])
+        self.assertEqual(constant(self.sources, NEWEST["apply"][0], "kApplyVersionOldest"), formats["apply"],
+                         "a rolling upgrade comes from the last release, and only from it")
 
 
 class Guard(unittest.TestCase):

@@ -31,7 +31,7 @@ std::set<std::string> FirstWords(const std::string& path) {
 CppLoad::CppLoad(const Cluster& cluster)
     : client_({.servers = {cluster.address(1)}}),
       worker_(
-          client_, {.queue = kQueue, .parallelism = 4}, [](const v1::LeasedTask&) { return client::Verdict{}; },
+          client_, {.queue = kQueue, .parallelism = 4}, [](const v1::LeasedTask&) { return client::Verdict::Done(); },
           [this](const v1::LeasedTask& task, const client::Verdict&, const client::Settlement& settlement) {
             OnSettled(task, settlement);
           }),
@@ -99,9 +99,9 @@ void ExampleLoad::StopWorker() {
   EXPECT_EQ(ReadFile(path_ + "-worker.log"), "") << path_;
 }
 
-WorkflowLoad::WorkflowLoad(const Cluster& cluster, const std::string& program, const std::string& release)
+WorkflowLoad::WorkflowLoad(const Cluster& cluster, const std::string& program)
     : path_(cluster.directory() + "/workflows") {
-  process_.Start({program, cluster.addresses(), absl::StrCat(kStoriesAtOnce), release}, path_ + ".out", path_ + ".log");
+  process_.Start({program, cluster.addresses(), absl::StrCat(kStoriesAtOnce)}, path_ + ".out", path_ + ".log");
 }
 
 bool WorkflowLoad::WaitForStory() const {

@@ -61,10 +61,10 @@ class ExampleLoad {
   Process worker_;
 };
 
-// workflow_load.py as a process. It uses the features of `release`, and ends at the first wrong answer.
+// workflow_load.py as a process. It ends at the first wrong answer.
 class WorkflowLoad {
  public:
-  WorkflowLoad(const Cluster& cluster, const std::string& program, const std::string& release);
+  WorkflowLoad(const Cluster& cluster, const std::string& program);
 
   // Waits until a story has run from its beginning to its end.
   bool WaitForStory() const;

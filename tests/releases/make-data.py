@@ -1,13 +1,16 @@
 #!/usr/bin/python3
-"""usage: tests/releases/make-data.py NAME
+"""usage: tests/releases/make-data.py
 
-Stores what the release NAME of releases.json leaves on disk in tests/releases/data/NAME, for releases_test.py. Builds
-the release from git first. Needs buf.
+Records the last release of releases.json, which it first builds from git. What its nodes leave on disk goes into
+tests/releases/data/NAME. Its protos, routes, metrics and settings go into tests/releases/programs/NAME.
+Needs buf, and the target shifted_clock of build/release.
 """
 
 import json
 import lzma
 import pathlib
+import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -18,12 +21,12 @@ sys.path.append(f"{sys.path[0]}/..")
 
 import releases
 import resized
-from contents import FLAGS, Contents
-from control_contents import ControlContents
-from history_contents import HistoryContents
-from nodes import IDS, Nodes
-from rule_contents import RuleContents
-from workflow_contents import WorkflowContents
+from contents import FLAGS
+from harness import PROGRAMS, output_of
+from harness.cluster import Cluster
+from nodes import IDS, Nodes, shifted_clock
+from recorded import LastContents
+from releases import LAST, LAST_PROGRAMS
 
 
 def check_journal_is_ahead(folder, ids):
@@ -43,58 +46,67 @@ def archive(folder, entries, target):
                         "--exclude=store/LOG*", "-cJf", target, *names], cwd=sparse, check=True)
 
 
-def contents_of(release):
-    if releases.has_backoffs(release):
-        return RuleContents
-    if releases.has_history(release):
-        return HistoryContents
-    if releases.has_controls(release):
-        return ControlContents
-    return WorkflowContents if releases.has_workflows(release) else Contents
+def restart(nodes, *flags):
+    assert nodes.end(signal.SIGTERM) == [0, 0, 0]
+    usual, nodes.flags = nodes.flags, (*nodes.flags, *flags)
+    nodes.start_all()
+    nodes.flags = usual
 
 
-def make(release, programs, folder):
-    with Nodes(programs, folder, FLAGS) as nodes:
-        contents = contents_of(release)(nodes, release)
+def record_data(programs, folder, target):
+    with Nodes(programs, folder, FLAGS, shifted_clock(PROGRAMS, 0)) as nodes:
+        contents = LastContents(nodes)
         contents.fill_first_half()
-        assert nodes.end(signal.SIGTERM) == [0, 0, 0]
-        nodes.start_all()
+        restart(nodes, "--min_free_disk", "1024TiB")
+        contents.fill_low_disk()
+        restart(nodes)
         (folder / "restarted").touch()
         contents.fill_second_half()
-        if release["formats"]["backup"]:
-            nodes.fila("cluster", "snapshot", folder / "backup")
-            releases.stored(release, releases.BACKUP).write_bytes(lzma.compress((folder / "backup").read_bytes()))
+        nodes.fila("cluster", "snapshot", folder / "backup")
         contents.add_ready_lanes()
         nodes.end(signal.SIGKILL)
+        expected = {**contents.expected, "made_at": int(time.time()) + nodes.clocks_moved()}
     check_journal_is_ahead(folder, IDS)
-    archive(folder, IDS, releases.stored(release, releases.NODES))
-    expected = {**contents.expected, "made_at": int(time.time())}
-    releases.stored(release, releases.EXPECTED).write_bytes(lzma.compress(json.dumps(expected, indent=1).encode()))
+    archive(folder, IDS, target / releases.NODES)
+    (target / releases.BACKUP).write_bytes(lzma.compress((folder / "backup").read_bytes()))
+    (target / releases.EXPECTED).write_bytes(lzma.compress(json.dumps(expected, indent=1).encode()))
 
 
-def make_resized(release, programs, folder):
-    resized.fill(release, programs, folder)
+def record_resized(programs, folder, target):
+    resized.fill(programs, folder)
     check_journal_is_ahead(folder, resized.VOTERS)
-    archive(folder, (*resized.IDS, "backup"), releases.stored(release, releases.RESIZED))
+    archive(folder, (*resized.IDS, "backup"), target / releases.RESIZED)
+
+
+def record_names(programs, buf):
+    output_of(buf, "build", "--exclude-source-info", "-o", releases.LAST_PROTOS, cwd=programs.parents[2])
+    with Cluster(programs=programs) as cluster:
+        cluster.wait_ready()
+        paths = cluster.call("openapi.json")["paths"]
+        metrics = re.findall(r"(?m)^# TYPE (.*)", cluster.get(1, "/metrics"))
+        settings = re.findall(r"(?m)^(\w+ = .*?) +#", output_of(programs / "filad", "--print-config", env={}))
+    routes = [f"{method} {path}" for path in paths for method in paths[path]]
+    for name, lines in ("routes.txt", routes), ("metrics.txt", metrics), ("settings.toml", settings):
+        (LAST_PROGRAMS / name).write_text("".join(f"{line}\n" for line in sorted(lines)))
 
 
 def main():
-    build_release = releases.HERE / "build-release.sh"
-    names = subprocess.run([build_release, "--names", *sys.argv[1:]], capture_output=True, text=True, check=False)
-    release = releases.named(names.stdout.strip()) if len(sys.argv) == 2 else None
-    if release is None:
+    data = releases.stored(LAST, "")
+    if sys.argv[1:]:
         sys.exit(__doc__)
-    built = subprocess.check_output([build_release, release["name"]], text=True)
-    programs = pathlib.Path(built.strip())
-    releases.stored(release, "").mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory() as folder:
-        make(release, programs, pathlib.Path(folder))
-    if releases.can_resize(release):
-        with tempfile.TemporaryDirectory() as folder:
-            make_resized(release, programs, pathlib.Path(folder))
+    if data.exists():
+        sys.exit(f"make-data.py: {LAST['name']} is already recorded in {data}; list the new release in releases.json")
+    if not LAST_PROGRAMS.is_dir():
+        sys.exit(f"make-data.py: first move the programs of the release before it to {LAST_PROGRAMS}")
     buf = releases.find_buf() or sys.exit("make-data.py: buf is missing; ./run-tests.sh installs it if Go is there")
-    subprocess.run([buf, "build", "--exclude-source-info", "-o", releases.stored(release, releases.PROTOS)],
-                   cwd=programs.parents[2], check=True)
+    programs = pathlib.Path(subprocess.check_output([releases.HERE / "build-release.sh", "last"], text=True).strip())
+    record_names(programs, buf)
+    with tempfile.TemporaryDirectory() as target:  # so that a failure leaves no half of the data
+        for record in record_data, record_resized:
+            with tempfile.TemporaryDirectory() as folder:
+                record(programs, pathlib.Path(folder), pathlib.Path(target))
+        shutil.copytree(target, data)
+        data.chmod(0o755)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-// A cluster whose nodes run different builds. upgrade_test.sh passes the releases' folders in the environment.
+// A cluster whose nodes run different builds. upgrade_test.sh passes the release's folder in the environment.
 #ifndef FILA_TESTS_RELEASES_MIXED_CLUSTER_H_
 #define FILA_TESTS_RELEASES_MIXED_CLUSTER_H_
 
@@ -13,7 +13,6 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "common/base/version.h"
 #include "tests/integration/cluster.h"
@@ -35,10 +34,8 @@ struct Build {
 
 inline Build ThisBuild() { return {.filad = BinaryDirectory() + "/filad", .version = Version()}; }
 
-// `name` is one of releases.json. The folder of 0.4.0 is in RELEASE_0_4_0.
-inline Build Release(const std::string& name) {
-  const std::string folder_setting = "RELEASE_" + absl::StrReplaceAll(name, {{".", "_"}, {"-", "_"}});
-  const std::string filad = Setting(folder_setting.c_str()) + "/filad";
+inline Build LastRelease() {
+  const std::string filad = Setting("LAST_RELEASE") + "/filad";
   const Words said = absl::StrSplit(RunProgram({filad, "--version"}).out, absl::ByAnyChar(" \n"), absl::SkipEmpty());
   EXPECT_FALSE(said.empty()) << filad << " does not run";
   return {.filad = filad, .version = said.empty() ? "" : said.back()};

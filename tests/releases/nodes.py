@@ -29,19 +29,24 @@ class Nodes(Cluster):
     def __init__(self, programs, folder, flags=(), environment=None):
         super().__init__(IDS, ("--http_port", "0", "--heartbeat_timeout", "5s", *flags), programs=programs,
                          folder=folder, handover_seconds=None)
-        self.node_environment, self._channels = environment or {}, {}
+        self._clock_file, self._channels = self.folder / "clock", {}
+        self.node_environment = (environment or {}) | {"CLOCK_SHIFT_FILE": str(self._clock_file)}
 
     def close(self):
         self.end(signal.SIGKILL)
 
     def start_all(self):
         """Returns when all nodes serve."""
-        for node in IDS:
+        return self.start_only(*IDS)
+
+    def start_only(self, *ids):
+        """Returns when these nodes serve."""
+        for node in ids:
             self.start(node)
             self._channels[node] = grpc.insecure_channel(self.address(node), [
                 ("grpc.enable_http_proxy", 0), ("grpc.initial_reconnect_backoff_ms", 100),
                 ("grpc.max_reconnect_backoff_ms", 200)])
-        self.wait_ready()
+        self.wait_ready(*ids)
         return self
 
     def is_ready(self, node):
@@ -58,6 +63,16 @@ class Nodes(Cluster):
         for channel in self._channels.values():
             channel.close()
         return [process.wait(PATIENCE_SECONDS) for process in self.processes.values()]
+
+    def clocks_moved(self):
+        """The sum of all move_clocks, in seconds."""
+        return int(self._clock_file.read_text()) if self._clock_file.exists() else 0
+
+    def move_clocks(self, seconds):
+        """Sets all wall clocks forward while the nodes run. They need the environment of shifted_clock."""
+        written = self._clock_file.with_suffix(".new")
+        written.write_text(str(self.clocks_moved() + seconds))
+        written.replace(self._clock_file)
 
     def call(self, name, node=3, /, **fields):
         """Request and response are dictionaries, as in the JSON mapping of protobuf."""

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""This build opens what each release stored, and keeps its protos, headers and formats.
+"""This build opens what each release stored, and then runs today's rules. It keeps the last release's protos.
 
 usage: tests/releases/releases_test.py [TEST]
 
@@ -11,11 +11,11 @@ import json
 import lzma
 import pathlib
 import re
+import signal
 import subprocess
 import sys
 import tempfile
 import time
-import tomllib
 import unittest
 
 sys.path.append(f"{sys.path[0]}/..")
@@ -23,15 +23,13 @@ sys.path.append(f"{sys.path[0]}/..")
 import grpc
 
 import releases
-from contents import LAST_QUEUE
-from control_checks import ControlChecks
+from contents import LAST_QUEUE, encoded
 from formats import Formats, Guard  # noqa: F401
 from harness import PROGRAMS, main, wait_until
-from history_checks import HistoryChecks
 from nodes import IDS, Nodes, shifted_clock
+from recorded import checks_of
 from releases import RELEASES, TOP
 from resized import ResizedChecks
-from workflow_checks import WorkflowChecks
 
 YEAR = 366 * 86400
 OPEN_STATES = ("ready", "leased", "delayed", "dead")
@@ -73,6 +71,12 @@ class StoredData:
     def start(self, flags=(), seconds_later=60):
         self.nodes = self.enterContext(Nodes(PROGRAMS, self.folder, flags, self.clock(seconds_later)))
 
+    def start_without_node_1(self):
+        """The two can't learn which rules it knows. They wait for it only briefly."""
+        self.nodes = Nodes(PROGRAMS, self.folder, ("--heartbeat_timeout", "1s"), self.clock(120))
+        self.addCleanup(self.nodes.close)
+        self.nodes.start_only(2, 3)
+
     def unpack(self, name=releases.NODES):
         subprocess.run(["tar", "-xJf", releases.stored(self.release, name)], cwd=self.folder, check=True)
 
@@ -80,6 +84,11 @@ class StoredData:
         self.unpack()
         self.start()
         self.check_everything()
+
+    def test_its_data_directories_run_todays_rules_with_a_node_down(self):
+        self.unpack()
+        self.start_without_node_1()
+        self.check_todays_rules("two-nodes")
 
     def test_its_leases_and_delays_end_in_time(self):
         self.unpack()
@@ -104,6 +113,9 @@ class StoredData:
             self.expected[name] = [one for one in self.expected[name] if one[part]["queue"] != LAST_QUEUE]
         self.start(["--restore", self.folder / "backup"])
         self.check_everything()
+        self.nodes.end(signal.SIGKILL)
+        self.start_without_node_1()
+        self.check_todays_rules("two-nodes")
 
     def tasks_of(self, queue):
         return [found for found in self.expected["tasks"] if found["task"]["queue"] == queue]
@@ -118,10 +130,33 @@ class StoredData:
         self.check_repeats()
         self.check_retries()
         self.check_work_goes_on()
+        self.check_todays_rules("three-nodes")
         self.nodes.fila("cluster", "verify")
 
+    def check_todays_rules(self, queue):
+        """A time limit, a debounce key and a checkpoint, none of which the oldest rules have."""
+        def take():
+            [task] = self.nodes.call("Dequeue", queue=queue, lease_duration="600s")["tasks"]
+            return task
+
+        self.nodes.call("CreateQueue", queue=queue, settings={"max_attempts": 1})
+        self.nodes.call("Enqueue", queue=queue, task={"task_id": "slow", "time_limit": "1s"})
+        self.assertEqual(take().get("time_limit"), "1s")
+
+        for task_id in ("draft", "final"):
+            self.nodes.call("Enqueue", queue=queue, task={"task_id": task_id, "replace_key": "page"})
+        final = take()
+        self.assertEqual(final["task_id"], "final")
+
+        saved = {"task_id": "final", "lease_token": final["lease_token"], "checkpoint": encoded(b"page 7")}
+        self.nodes.call("Nack", queue=queue, leases=[saved], snooze=True)
+        self.assertEqual(take()["checkpoint"], saved["checkpoint"])
+
+        [attempt] = wait_until("the time limit has passed", lambda: self.nodes.task(queue, "slow")["attempts"])
+        self.assertEqual(attempt["end"], "ATTEMPT_END_TIMED_OUT")
+
     def check_retries(self):
-        """No release has counted them."""
+        """If the release did not count them, this build does."""
         wait_until("they are counted",
                    lambda: all("retrying" in one for one in self.nodes.call("ListQueues")["queues"]))
         for queue in ("stored", "journal"):
@@ -183,10 +218,8 @@ def add_tests_of(release):
     if release["formats"]["backup"]:
         members["test_its_backup_restores_whole"] = StoredData.check_backup
     name = f"Release_{release['name']}"
-    more = [checks for checks, applies in ((ResizedChecks, releases.can_resize), (HistoryChecks, releases.has_history),
-                                           (ControlChecks, releases.has_controls),
-                                           (WorkflowChecks, releases.has_workflows)) if applies(release)]
-    globals()[name] = type(name, (*more, StoredData, unittest.TestCase), members)
+    resized = [ResizedChecks] if releases.can_resize(release) else []
+    globals()[name] = type(name, (*resized, *checks_of(release), StoredData, unittest.TestCase), members)
 
 
 for listed in RELEASES:
@@ -196,26 +229,19 @@ for listed in RELEASES:
 class Releases(unittest.TestCase):
     def test_each_has_its_files_and_no_others_are_stored(self):
         wanted = [releases.stored(release, name) for release in RELEASES
-                  for name in (releases.NODES, releases.EXPECTED, releases.PROTOS, releases.BACKUP)
+                  for name in (releases.NODES, releases.EXPECTED, releases.BACKUP)
                   if name != releases.BACKUP or release["formats"]["backup"]]
         wanted += [releases.stored(release, releases.RESIZED) for release in RELEASES if releases.can_resize(release)]
-        self.assertCountEqual(releases.HERE.glob("data/*/*"), wanted, "run tests/releases/make-data.py NAME")
-
-    def test_every_header_that_one_installed_is_still_installed(self):
-        wanted = {name for path in releases.HERE.glob("programs/*/headers.txt") for name in path.read_text().split()}
-        self.assertIn("fila/client/client.h", wanted)
-        prefix = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        subprocess.check_output(["cmake", "--install", PROGRAMS.parent, "--prefix", prefix])
-        self.assertEqual({name for name in wanted if not (prefix / "include" / name).is_file()}, set())
+        self.assertCountEqual(releases.HERE.glob("data/*/*"), wanted, "run tests/releases/make-data.py")
 
 
 class Protos(unittest.TestCase):
-    def test_those_of_the_newest_release_are_not_broken(self):
+    def test_those_of_the_last_release_are_not_broken(self):
         buf = releases.find_buf() or self.skipTest("buf is missing; ./run-tests.sh installs it if Go is there")
         # buf compares an image only with an image, because we have two modules.
         image = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "protos.binpb"
         subprocess.run([buf, "build", "-o", image], cwd=TOP, check=True)
-        done = subprocess.run([buf, "breaking", image, "--against", releases.stored(RELEASES[-1], releases.PROTOS)],
+        done = subprocess.run([buf, "breaking", image, "--against", releases.LAST_PROTOS],
                               cwd=TOP, capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
@@ -224,14 +250,14 @@ class Version(unittest.TestCase):
     def setUp(self):
         self.version = re.search(r"project\(fila VERSION ([\d.]+)", (TOP / "CMakeLists.txt").read_text())[1]
 
-    def test_the_python_package_has_that_of_the_project(self):
-        package = tomllib.loads((TOP / "client/python/pyproject.toml").read_text())
-        self.assertEqual(package["project"]["version"], self.version)
+    def test_each_library_has_that_of_the_project(self):
+        for path, line in (("python/fila/_worker_info.py", "VERSION = "), ("go/worker_info.go", "libraryVersion = "),
+                           ("typescript/package.json", '"version": ')):
+            self.assertIn(f'{line}"{self.version}"', (TOP / "client" / path).read_text(), f"client/{path}")
 
-    def test_is_higher_than_that_of_every_release(self):
-        for release in RELEASES:
-            self.assertGreater(*([int(part) for part in one.split(".")] for one in (self.version, release["version"])),
-                               f"{release['name']} is {release['version']}: raise the version in CMakeLists.txt")
+    def test_is_higher_than_that_of_the_last_release(self):
+        self.assertGreater(*([int(part) for part in one.split(".")] for one in (self.version, releases.LAST["name"])),
+                           "raise the version in CMakeLists.txt")
 
     def test_filad_fila_and_the_status_agree(self):
         said = {program: subprocess.check_output([PROGRAMS / program, "--version"], text=True).split()[-1]

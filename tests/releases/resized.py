@@ -3,7 +3,8 @@
 Nodes 1, 2 and 3 founded the cluster. Then 4 took the place of 1, which is in the stores, and 5 that of 2, which is
 only in the journals. So a build that forgets either change counts the wrong votes.
 
-Since 0.4.0, node 5 joins by its address, which the nodes store. The tests' `peers` must override that address.
+Node 5 joins by its address, which the nodes store (but not in the data of 0.3.0).
+The tests' `peers` must override that address.
 """
 
 import signal
@@ -29,19 +30,17 @@ def exchange(cluster, old, new, address=None):
     enqueue(cluster, f"removed-{old}")
 
 
-def fill(release, programs, folder):
+def fill(programs, folder):
     """Leaves the data directories of all five nodes, which were killed, and the file `backup`."""
     with Cluster(programs=programs, folder=folder) as cluster:
         enqueue(cluster, "founded")
-        introduces = releases.can_introduce(release)
-        cluster.join(*([4] if introduces else [4, 5]))
+        cluster.join(4)
         exchange(cluster, old=1, new=4)
         cluster.relist(*cluster.ids)  # a node that stops flushes its store
         (folder / "restarted").touch()
-        if introduces:
-            cluster.set_ids(*IDS)
-            cluster.start(5)
-        exchange(cluster, old=2, new=5, address=cluster.address(5) if introduces else None)
+        cluster.set_ids(*IDS)
+        cluster.start(5)
+        exchange(cluster, old=2, new=5, address=cluster.address(5))
         cluster.fila("cluster", "transfer", "--to", "5")
         cluster.fila("--server", cluster.address(5), "cluster", "snapshot", folder / "backup")  # flushes its store
         for node in IDS:  # so that none sees the others die

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""A load for upgrade_test.cc: sets, limits, progress, suspects, skipped ticks, and what later releases added.
+"""A load for upgrade_test.cc: sets, limits, progress, suspects, skipped ticks and the last release's other features.
 
-usage: workflow_load.py SERVERS THREADS RELEASE     RELEASE is that of the oldest node: 0.2.0 or a later one
+usage: workflow_load.py SERVERS THREADS
 
 Each thread runs one story after the other, and prints its name at the end. One more story stays half done until
 SIGTERM. A wrong answer or a failed call ends the program. No check depends on how fast the cluster answers.
@@ -17,7 +17,6 @@ import threading
 sys.path.append(f"{sys.path[0]}/..")
 
 import fila
-import releases
 from fila.v1 import admin_pb2, queue_pb2, schedule_pb2
 from harness import wait_for_stop, wait_until
 
@@ -198,17 +197,11 @@ class HistoryStory(ControlStory):
         expect([one.task.task_id for one in history], ["again", "dead"])
 
 
-def story_of(release):
-    if releases.has_history(release):
-        return HistoryStory
-    return ControlStory if releases.has_controls(release) else Story
-
-
-def run_stories(kind, client, thread, stop):
+def run_stories(client, thread, stop):
     try:
         for number in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
             name = f"story-{thread}-{number}"
-            story = kind(client, name)
+            story = HistoryStory(client, name)
             story.begin()
             story.finish()
             sys.stdout.write(f"{name}\n")
@@ -224,11 +217,10 @@ def main():
     # Nobody takes its first task, so every leader must skip its ticks.
     client.call(schedule_pb2.CreateScheduleRequest(schedule={
         "name": "careful", "every": {"seconds": 1}, "queue": "careful", "overlap": schedule_pb2.OVERLAP_SKIP}))
-    kind = story_of(releases.named(sys.argv[3]))
-    longest = kind(client, "longest")
+    longest = HistoryStory(client, "longest")
     longest.begin()
     with concurrent.futures.ThreadPoolExecutor(threads) as pool:
-        ends = pool.map(lambda thread: run_stories(kind, client, thread, stop), range(threads))
+        ends = pool.map(lambda thread: run_stories(client, thread, stop), range(threads))
         wait_for_stop(stop)
         list(ends)
     longest.finish()

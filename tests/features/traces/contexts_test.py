@@ -13,7 +13,6 @@ import fila
 import grpc
 from fila.v1 import queue_pb2, queue_pb2_grpc
 from unusual import unusual_contexts
-from upgrading import Upgrading
 
 PARENT = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 OTHER = "00-11111111111111111111111111111111-2222222222222222-00"
@@ -162,19 +161,6 @@ class Command(unittest.TestCase):
         self.fila({}, "work", "--queue", "flags", *count, "--then", "flags-2", "--exec", 'printf %s "$TRACEPARENT"')
         tasks = cluster.json("work", "--queue", "flags-2", *count)
         self.assertEqual([(task["payload"], task["traceparent"]) for task in tasks], list(zip(contexts, contexts)))
-
-    def test_an_upgrade_breaks_no_script(self):
-        lines = [str(number) for number in range(6000)]  # more than are sent ahead
-        with Upgrading(cluster.servers) as proxy:
-            variables = VARIABLES | {"FILA_SERVERS": proxy.address}
-            for command, text in ("enqueue first", ""), ("enqueue", "\n".join(lines)), ("set open old", ""):
-                said = self.fila(variables, *command.split(), "--queue", "old", text=text)
-                self.assertEqual(said.count("fila: TRACEPARENT is left out until all nodes are upgraded"), 1)
-        with fila.Client(cluster.servers) as client:
-            request = queue_pb2.DequeueRequest(queue="old", max_tasks=1000, lease_duration={"seconds": 3600})
-            tasks = [task for _ in range(8) for task in client.call(request).tasks]
-        self.assertTrue([task.payload.decode() for task in tasks] == ["first", *lines], "once each, and in order")
-        self.assertEqual({task.traceparent for task in tasks}, {""})
 
 
 if __name__ == "__main__":

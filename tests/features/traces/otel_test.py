@@ -15,7 +15,6 @@ from harness.cluster import Cluster
 import drivers
 import fila
 from unusual import unusual_contexts
-from upgrading import Upgrading
 
 CHOSEN = "0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331"
 cluster = None
@@ -138,20 +137,6 @@ class Stories:
         self.assertEqual(sent.attributes["messaging.batch.message_count"], 1002)
         contexts = [cluster.call(f"queues/{self.queue}/tasks/{task}")["traceparent"][3:-3] for task in ("own", 0, 1000)]
         self.assertEqual(contexts, [CHOSEN, sent.id, sent.id])
-
-    def test_an_upgrade_stops_no_task_and_is_logged_once(self):
-        after, ids = self.queue + "-2", [f"b{n}" for n in range(5)]
-        with Upgrading(cluster.servers) as proxy:
-            spans = self.driver.run(
-                proxy.address, send(self.queue, {"id": "a", "payload": f"then {after}"}),
-                send(self.queue, *({"id": each} for each in ids)), {"do": "open", "set": self.queue, "queue": after},
-                work(self.queue, 6), work(after))
-        self.assertEqual(proxy.refusals, 8)
-        self.assertEqual(self.driver.log.count("without their trace contexts"), 1, self.driver.log)
-        attempts = named(spans, "process")
-        self.assertEqual([span.attributes["messaging.message.id"] for span in attempts[:6]], ["a", *ids])
-        self.assertEqual([(span.links, span.attributes["messaging.fila.attempt"]) for span in attempts], [({}, 1)] * 7)
-        self.assertEqual({span.status for span in spans}, {"unset"})
 
 
 class Python(Stories, unittest.TestCase):

@@ -6,6 +6,7 @@
 
 #include <filesystem>
 #include <future>
+#include <ostream>
 #include <set>
 #include <string>
 #include <utility>
@@ -112,54 +113,54 @@ TEST(MigrationSteps, TheRowsAreTheSameAtWhicheverIndexAStoreIsMigrated) {
   }
 }
 
-// server/queue/rows/rows.h lists the kinds of rows.
-void ExpectStoresOf(const std::string& release, char format, const std::set<char>& new_kinds) {
-  const TempFolder folder;
-  ASSERT_NO_FATAL_FAILURE(UnpackRelease(release, folder));
+struct Release {
+  std::string name;
+  char format = 0;
+  std::string new_kinds;  // server/queue/rows/rows.h lists the kinds of rows
+
+  friend void PrintTo(const Release& release, std::ostream* out) { *out << release.name; }
+};
+
+class MigrationRelease : public ::testing::TestWithParam<Release> {
+ protected:
+  void SetUp() override { UnpackRelease(GetParam().name, folder_); }
+
+  const TempFolder folder_;
+};
+
+INSTANTIATE_TEST_SUITE_P(
+    , MigrationRelease,
+    ::testing::ValuesIn(std::vector<Release>{
+        {"0.2.0", 6, "GIJKcnsu"},  // lanes, schedules, sets and suspects
+        {"0.3.0", 7, "ghk"},       // groups and replace keys
+        {"0.4.0", 8, "adijlovr"},  // stack traces, the history, delivered keys, revokes, tasks that keep coming back
+        {"0.5.0", 9, "Y"},         // refusals
+        {"0.6.0", 10, "et"},       // retries and the clock
+    }));
+
+TEST_P(MigrationRelease, ItsStoresHaveItsFormatAndItsNewRows) {
   for (const char* store : {"1/store", "2/store", "3/store"}) {
-    Rows rows = RowsOf(folder / store);
-    EXPECT_EQ(rows["V"], std::string(1, format)) << store;
+    Rows rows = RowsOf(folder_ / store);
+    EXPECT_EQ(rows["V"], std::string(1, GetParam().format)) << store;
     std::set<char> kinds;
     for (const auto& [key, row] : rows) kinds.insert(key.front());
-    EXPECT_THAT(kinds, ::testing::IsSupersetOf(new_kinds)) << store;
+    EXPECT_THAT(kinds, ::testing::IsSupersetOf(GetParam().new_kinds)) << store;
   }
 }
 
-TEST(MigrationSteps, TheStoresOf0_2HaveFormat6AndItsNewRows) {
-  ExpectStoresOf("0.2.0", 6, {'G', 'I', 'J', 'K', 'c', 'n', 's', 'u'});  // lanes, schedules, sets and suspects
-}
-
-TEST(MigrationSteps, TheStoresOf0_3HaveFormat7AndItsNewRows) {
-  ExpectStoresOf("0.3.0", 7, {'g', 'h', 'k'});  // groups and replace keys
-}
-
-TEST(MigrationSteps, TheStoresOf0_4HaveFormat8AndItsNewRows) {
-  // Stack traces, the history, delivered keys, revokes and tasks that keep coming back.
-  ExpectStoresOf("0.4.0", 8, {'a', 'd', 'i', 'j', 'l', 'o', 'v', 'r'});
-}
-
-TEST(MigrationSteps, TheStoresOf0_5HaveFormat9AndItsRefusals) { ExpectStoresOf("0.5.0", 9, {'Y'}); }
-
 // Node 1 flushed halfway through the log, and node 3 near its end, for a backup. So the nodes of a mixed cluster agree.
-void ExpectSameRowsFromTheLogOf(const std::string& release) {
-  const TempFolder folder;
-  ASSERT_NO_FATAL_FAILURE(UnpackRelease(release, folder));
+TEST_P(MigrationRelease, TodaysCodeMakesTheSameRowsFromItsLog) {
   LogIndex reached = 0;
   for (const uint32_t id : {1U, 3U}) {
-    const std::string node = folder / absl::StrCat(id);
+    const std::string node = folder_ / absl::StrCat(id);
     const std::vector<Entry> log = LogOf(node, id);
     const LogIndex index =
         store::Store::Open({.directory = node + "/store", .read_only = true}).value()->applied().index;
     ASSERT_GT(index, std::exchange(reached, index));
-    ApplyUpTo(log, index, folder / "applied");
-    EXPECT_EQ(FirstDifference(RowsOf(node + "/store"), RowsOf(folder / "applied")), "") << "at index " << index;
+    ApplyUpTo(log, index, folder_ / "applied");
+    EXPECT_EQ(FirstDifference(RowsOf(node + "/store"), RowsOf(folder_ / "applied")), "") << "at index " << index;
   }
 }
-
-TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs0_2) { ExpectSameRowsFromTheLogOf("0.2.0"); }
-TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs0_3) { ExpectSameRowsFromTheLogOf("0.3.0"); }
-TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs0_4) { ExpectSameRowsFromTheLogOf("0.4.0"); }
-TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs0_5) { ExpectSameRowsFromTheLogOf("0.5.0"); }
 
 // The order in which a batch changes its queues is part of the keys of their ended tasks.
 TEST(MigrationSteps, AnOldRedriveThatFindsNothingChangesNoRow) {

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""Runs the programs that were written against each release on today's nodes.
+"""Runs the programs of the last release in ../releases.json on today's nodes and libraries.
 
-Each release in ../releases.json has a folder here. Never edit what is in it: if a program fails, Fila has broken it.
-A new release gets a new folder, with programs for what it adds. Check them against its own build with --tree.
+They use only what that release's manual shows. If one fails, main has broken it. Change it only for a break that users
+gain from, and put the upgrade step into the changelog. At a release, the folder gets the new name, and its programs
+are extended with what the manual has gained.
 
 A program passes if it exits with 0. It finds three fresh nodes with max_attempts 2 through FILA_SERVERS, the first
 one's other ports through NODE_HTTP and NODE_JSON, `fila` and `filad` on PATH, and the Python package on PYTHONPATH.
@@ -19,18 +20,13 @@ import subprocess
 import sys
 import tempfile
 
-sys.path.append(f"{sys.path[0]}/../..")
+sys.path += [f"{sys.path[0]}/..", f"{sys.path[0]}/../.."]
 
 from harness import PROGRAMS, TOP, Skipped, free_ports, need, need_go, output_of, run, wait_until
 from harness.cluster import Cluster
+from releases import HERE, LAST_PROGRAMS
 
-HERE = pathlib.Path(__file__).resolve().parent
-REQUIRED = ("library.cc", "commands.sh", "stubs.py")
 SECONDS_MAX = 900  # Go may have to compile gRPC first
-
-
-def programs_of(tree):
-    return PROGRAMS if tree == TOP else tree / "build/release/bin"
 
 
 def go_command(program, tree, _):
@@ -59,18 +55,12 @@ def python_path(program, tree):
 # How to run each kind of program, given the tree and an empty folder. Other files are data.
 # Debian's Python is the one that has grpcio.
 COMMANDS = {
-    ".cc": lambda program, tree, _: [programs_of(tree) / f"{program.stem}_{program.parent.name}"],
+    ".cc": lambda *_: [PROGRAMS / "release_programs"],
     ".go": go_command,
     ".mts": typescript_command,
     ".py": lambda program, *_: ["/usr/bin/python3", "-B", program],
     ".sh": lambda program, *_: ["bash", program],
 }
-
-
-def has_programs(release):
-    missing = [name for name in REQUIRED if not (HERE / release / name).is_file()]
-    if missing:
-        raise FileNotFoundError(f"release {release} needs {', '.join(missing)} in {HERE / release}")
 
 
 def run_program(program, tree, cluster, json_port):
@@ -85,25 +75,22 @@ def run_program(program, tree, cluster, json_port):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--release", help="run only the programs of this release")
-    parser.add_argument("--tree", type=pathlib.Path, default=TOP,
-                        help="the checkout whose build/release/bin and client packages to use")
-    parser.add_argument("programs", nargs="*", help="with --release: run only these, such as stubs")
+    parser.add_argument("--on-release", action="store_true",
+                        help="use the release's own nodes, `fila` and packages; only the C++ library is today's")
+    parser.add_argument("programs", nargs="*", help="run only these, such as stubs")
     options = parser.parse_args()
-    tree = options.tree.resolve()
-    words = [options.release] if options.release else ["earlier", "last"]
-    codes = []
-    for release in output_of(HERE.parent / "build-release.sh", "--names", *words).split():
-        cluster, json_port = Cluster(flags=("--max_attempts", "2"), programs=programs_of(tree)), free_ports(1)
-        tests = {f"Programs/{release}.exist": functools.partial(has_programs, release)}
-        tests |= {f"Programs/{release}.{path.stem}": functools.partial(run_program, path, tree, cluster, json_port)
-                  for path in sorted((HERE / release).glob("*")) if path.suffix in COMMANDS}
-        cluster.start(1, "--json_port", json_port)
-        with cluster:
-            wait_until("the last node leads, so leadership stays", lambda: cluster.leader() == cluster.ids[-1])
-            cluster.wait_ready()
-            codes.append(run(tests, patterns=options.programs))
-    sys.exit(max(codes))
+    programs, tree = PROGRAMS, TOP
+    if options.on_release:
+        programs = pathlib.Path(subprocess.check_output([HERE / "build-release.sh", "last"], text=True).strip())
+        tree = programs.parents[2]
+    cluster, json_port = Cluster(flags=("--max_attempts", "2"), programs=programs), free_ports(1)
+    tests = {f"Programs.{path.stem}": functools.partial(run_program, path, tree, cluster, json_port)
+             for path in sorted(LAST_PROGRAMS.iterdir()) if path.suffix in COMMANDS}
+    cluster.start(1, "--json_port", json_port)
+    with cluster:
+        wait_until("the last node leads, so leadership stays", lambda: cluster.leader() == cluster.ids[-1])
+        cluster.wait_ready()
+        sys.exit(run(tests, patterns=options.programs))
 
 
 if __name__ == "__main__":

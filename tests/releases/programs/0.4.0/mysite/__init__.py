@@ -1,1 +1,0 @@
-"""The project and the app of django_site.py. Frozen: never edit it."""

@@ -1,0 +1,1 @@
+"""The project and the app of django_site.py."""
