@@ -8,8 +8,7 @@ from typing import Any, Callable, Dict, List, Sequence, Tuple, Union, cast
 from fila import _arguments, _clock, _hooked
 from fila._batches import BATCH_TASKS, PAUSE_SECONDS, Batches, BatchSize, Item
 from fila._steps import Pause, Steps
-from fila._traces import TraceFallback
-from fila.errors import Error, Invalid, UpgradeNeeded
+from fila.errors import Error, Invalid
 from fila.hooks import Edit, Enqueue, Hook
 from fila.tasks import Receipt, receipt_of
 from fila.v1 import queue_pb2
@@ -29,23 +28,16 @@ def _split(pairs: object, encode: Callable[[int, object], object]) -> Tuple[List
     return queues, tasks
 
 
-def _is_too_old(request: queue_pb2.EnqueueBatchRequest, error: Error) -> bool:
-    """Whether the cluster has refused the request only because it has several queues."""
-    unknown = error.reason == "QUEUE_INVALID" and error.metadata.get("field") == "queue"
-    return request.queue == OWN_QUEUES and (unknown or error.metadata.get("feature") == "several_queues")
-
-
 class Across(Batches):
     """One call of enqueue_across. Once a queue has refused a task for the moment, its tasks wait for all others."""
 
-    def __init__(self, call: Callable[[Any], Steps[Any]], pairs: object, size: BatchSize, timeout: float, set: str,
-                 traces: TraceFallback) -> None:
-        super().__init__(call, "", size, timeout, set, traces)
+    def __init__(self, call: Callable[[Any], Steps[Any]], pairs: object, size: BatchSize, timeout: float,
+                 set: str) -> None:
+        super().__init__(call, "", size, timeout, set)
         self._queues, self._tasks = _split(pairs, super()._encode)
         self._held: Dict[str, List[Item]] = {}
         self._deadlines: Dict[str, float] = {}  # of the queues that have taken nothing since they refused a task
         self._pause = PAUSE_SECONDS
-        self._one_by_one = False  # the cluster is too old
 
     def run(self, hooks: Sequence[Hook], atomic: bool) -> Steps[List[Receipt]]:
         """Each queue's tasks pass the hooks as one call of their own."""
@@ -66,13 +58,7 @@ class Across(Batches):
             return []
         request = self._request(batch)
         request.atomic = True
-        try:
-            response = yield from self._call(request)
-        except Error as error:
-            if not _is_too_old(request, error) or error.reason != "QUEUE_INVALID":
-                raise
-            raise UpgradeNeeded("an atomic call for several queues needs version 0.4.0 on all nodes; nothing was done",
-                                code="FAILED_PRECONDITION", reason="UPGRADE_NEEDED") from None
+        response = yield from self._call(request)
         return [receipt_of(queue, result.receipt, self._new_ids)
                 for queue, result in zip(self._queues, response.results)]
 
@@ -108,10 +94,7 @@ class Across(Batches):
                 self._held[queue].append(item)
             else:
                 parts.setdefault(queue, []).append(item)
-        if self._one_by_one:
-            for part in parts.values():
-                yield from self._send_part(part)
-        elif parts:  # queue by queue, which costs a node the least
+        if parts:  # queue by queue, which costs a node the least
             yield from self._send_part([item for part in parts.values() for item in part])
 
     def _send_part(self, part: List[Item]) -> Steps[None]:
@@ -121,10 +104,7 @@ class Across(Batches):
         except Error as error:
             if error.code == "PERMISSION_DENIED":  # for the only queue of this part
                 return self._errors.update((position, error) for position, _ in part)
-            if not _is_too_old(request, error):
-                return (yield from self._refused(part, error))
-            self._one_by_one = True
-            return (yield from self._send(part))
+            return (yield from self._refused(part, error))
         for position, _ in part:
             if self._receipts[position]:
                 self._deadlines.pop(self._queues[position], None)

@@ -10,7 +10,6 @@ from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple, Un
 from fila import _arguments, _clock
 from fila._ids import new_id
 from fila._steps import Pause, Steps
-from fila._traces import TraceFallback
 from fila.errors import BatchFailed, Error, Invalid, batch_stopped, failure_of
 from fila.hooks import Edit
 from fila.tasks import Receipt, new_task, receipt_of
@@ -40,9 +39,8 @@ class Batches:
     """One call of enqueue_many."""
 
     def __init__(self, call: Callable[[Any], Steps[Any]], queue: str, size: BatchSize, timeout: float,
-                 set: str, traces: TraceFallback) -> None:
+                 set: str) -> None:
         self._call = call
-        self._traces = traces
         self._set = _arguments.label("set", set)  # for tasks that name none
         self.queue = _arguments.queue_name(queue)
         self._size = size
@@ -153,8 +151,7 @@ class Batches:
                 continue
             failure = failure_of(result.error)
             pause = max(pause, failure.error.retry_after or 0.0)
-            waits = failure.retry and _clock.now() + pause < deadline_of(position)
-            if self._traces.drops(task, failure.error) or waits:
+            if failure.retry and _clock.now() + pause < deadline_of(position):
                 again.append((position, task))
             else:
                 self._errors[position] = self._refusal_at(position, failure.error)

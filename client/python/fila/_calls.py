@@ -21,7 +21,7 @@ from fila._schedule_calls import ScheduleCalls
 from fila._set_calls import SetCalls
 from fila._status_call import get_status
 from fila._steps import LARGE_BYTES, Answer, Pause, SharedTry, Steps, Try, method_of
-from fila._traces import TraceFallback
+from fila._traces import drop_invalid_traces
 from fila._wait_limit import WaitLimit
 from fila._warnings import log_warnings
 from fila.errors import Error, Failure, NotDone, TaskFailed
@@ -97,7 +97,6 @@ class Calls:
         self.hooks = hooks
         self.sets = SetCalls(self.call, hooks, timeout)
         self.schedules = ScheduleCalls(self.call)
-        self.traces = TraceFallback()
         self._route = Route(servers)
         self._batch_size = BatchSize(timeout)
         self._waits: Set[object] = set()
@@ -115,7 +114,6 @@ class Calls:
     def _repeat(self, request: Any, timeout: Optional[float] = None, own_ids: bool = False) -> Steps[Tuple[Any, float]]:
         """The request has its ids, and may be changed."""
         began, wait = _clock.now(), _wait_of(request)
-        yield from self.sets.check_support(request, timeout)
         kind = SharedTry if _fits_in_batch(request) else Try
         deadline = began + (self.timeout if timeout is None else timeout) + wait
         patience, pause, maybe_done = TRY_SECONDS, PAUSE_FIRST, False
@@ -133,7 +131,7 @@ class Calls:
                 return answer.response, began if maybe_done else _clock.now()
             except Failure as failure:
                 error, kind = failure.error, Try
-                if self.traces.drops(request, error):
+                if drop_invalid_traces(request, error):
                     continue
                 if node and error.code in ("UNAVAILABLE", "DEADLINE_EXCEEDED"):
                     self._route.failed(node)
@@ -166,11 +164,11 @@ class Calls:
         return receipt_of(queue, response.receipt, [made])
 
     def enqueue_many(self, queue: str, tasks: Iterable[object], set: str = "") -> Steps[List[Receipt]]:
-        batches = Batches(self.call, queue, self._batch_size, self.timeout, set, self.traces)
+        batches = Batches(self.call, queue, self._batch_size, self.timeout, set)
         return _hooked.enqueue(self.hooks, Enqueue(batches.queue), lambda edit: batches.add(tasks, edit))
 
     def enqueue_across(self, tasks: Iterable[Tuple[str, object]], atomic: bool, set: str) -> Steps[List[Receipt]]:
-        return Across(self.call, tasks, self._batch_size, self.timeout, set, self.traces).run(self.hooks, atomic)
+        return Across(self.call, tasks, self._batch_size, self.timeout, set).run(self.hooks, atomic)
 
     def status(self, queue: Union[str, Receipt], task_id: Optional[Label]) -> Steps[TaskStatus]:
         return get_status(self.call, queue, task_id)

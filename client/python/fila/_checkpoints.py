@@ -13,7 +13,7 @@ from weakref import WeakKeyDictionary
 
 from fila import _clock
 from fila._worker import lease_of
-from fila.errors import Error, LeaseLost, UpgradeNeeded
+from fila.errors import Error, LeaseLost
 from fila.tasks import Task, duration
 from fila.v1 import queue_pb2
 
@@ -29,9 +29,6 @@ def request_for(task: Task, checkpoint: bytes, lease: float) -> queue_pb2.Extend
 def check(task: Task, response: queue_pb2.ExtendLeaseResponse) -> None:
     if response.results[0].status != queue_pb2.ACK_STATUS_OK:
         raise _lost(task)
-    if not response.results[0].checkpoint_saved:
-        raise UpgradeNeeded("Checkpoints need version 0.6.0 on all nodes", code="FAILED_PRECONDITION",
-                            reason="UPGRADE_NEEDED")
 
 
 def _lost(task: Task) -> LeaseLost:

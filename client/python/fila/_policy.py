@@ -54,12 +54,9 @@ def tasks_wanted(slots: int, in_hand: int, reserve: int) -> Tuple[int, int]:
 
 
 def lease_times(own: Optional[float], task: queue_pb2.LeasedTask) -> Tuple[float, float]:
-    """How long the task's lease lasts, and when to extend it first. `own` is the user's setting.
-
-    A node older than 0.5.0 does not say how long the queue's lease is. It may be the shortest, so it is soon replaced.
-    """
-    known = own or task.lease_duration.ToMicroseconds() / 1e6
-    return known or USUAL_LEASE, (known or SHORTEST_LEASE) / 3
+    """How long the task's lease lasts, and when to extend it first. `own` is the user's setting."""
+    seconds = own or task.lease_duration.ToMicroseconds() / 1e6
+    return seconds, seconds / 3
 
 
 def after_refusal(error: Error, stopping: bool) -> str:

@@ -24,7 +24,7 @@ def get_queue(call: Callable[[Any], Steps[Any]], queue: str) -> Steps[Queue]:
 
 
 def configure_queue(call: Callable[[Any], Steps[Any]], queue: str, given: Mapping[str, Any]) -> Steps[QueueSettings]:
-    """The mask makes an old node refuse a setting that it does not know. CreateQueue would ignore that."""
+    """The mask makes a node refuse a setting that it does not know. CreateQueue would ignore that."""
     queue = _arguments.queue_name(queue) or "default"
     fields = dict(_field(name, value) for name, value in given.items())
     request: Any = admin_pb2.GetQueueStatsRequest(queue=queue)

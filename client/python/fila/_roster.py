@@ -33,7 +33,7 @@ class Roster(NamedTuple):
         return [address for address in self.voters.values() if address]
 
     def believes(self, status: Status) -> bool:
-        """Not if the node has missed a change. The index alone does not show that: version 0.2.0 reports none."""
+        """Not if the node has missed a change, unless the changes that it has missed cancel out."""
         same_voters = {member.node_id for member in status.members} == set(self.voters)
         is_current = status.configuration_index >= self.changed_at or same_voters
         return is_current and self.owns(status)

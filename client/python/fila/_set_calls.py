@@ -7,11 +7,11 @@ from typing import Any, Callable, List, Optional, Sequence
 from fila import _arguments, _hooked
 from fila._steps import Pause, Steps
 from fila._wait_limit import WaitLimit
-from fila.errors import Error, NotDone, NotFound, UpgradeNeeded
+from fila.errors import NotDone, NotFound
 from fila.hooks import Edit, Enqueue, Hook
 from fila.sets import TaskSet
 from fila.tasks import Receipt, Seconds, duration_option, new_task
-from fila.v1 import queue_pb2, set_pb2
+from fila.v1 import set_pb2
 
 PAGE_SETS = 1000
 POLL_FIRST, POLL_MOST = 0.02, 1.0  # seconds
@@ -24,41 +24,13 @@ def _set_of(message: set_pb2.TaskSet) -> TaskSet:
                    Receipt(message.queue, message.task_id), message.parent, message.count_redriven)
 
 
-def _set_named_in(request: Any) -> str:
-    """The first set to which the request adds a member; empty if there is none."""
-    if isinstance(request, queue_pb2.EnqueueRequest):
-        return request.task.set
-    if isinstance(request, queue_pb2.EnqueueBatchRequest):
-        return next((task.set for task in request.tasks if task.set), "")
-    if isinstance(request, queue_pb2.CompleteAndEnqueueRequest):
-        return next((each.task.set for each in request.follow_ups if each.task.set), "")
-    return ""
-
-
 class SetCalls:
     """Threads can share it."""
 
     def __init__(self, call: Callable[..., Steps[Any]], hooks: Sequence[Hook], timeout: float) -> None:
         self._timeout = timeout
         self._hooks = hooks
-        self._call_node = call
-        self._supported = False
-
-    def check_support(self, request: Any, timeout: Optional[float]) -> Steps[None]:
-        """An older node would add a member as a plain task, so this asks about the set first. A set exists only after
-        all nodes were upgraded for good; once one was seen, the question is not needed any more."""
-        name = "" if self._supported else _set_named_in(request)
-        if not name:
-            return
-        try:
-            yield from self._call(set_pb2.GetSetRequest(name=name), timeout)
-        except Error as error:
-            if isinstance(error, UpgradeNeeded) or error.temporary:
-                error.maybe_done = False  # this was only a question
-                raise
-            if error.code != "PERMISSION_DENIED":  # adding members takes no right to see their set
-                return  # the request itself gets the fitting error
-        self._supported = True
+        self._call = call
 
     def open(self, name: str, queue: str, payload: object, abandon_after: Optional[Seconds], parent: str,
              count_redriven: bool) -> Steps[TaskSet]:
@@ -77,7 +49,6 @@ class SetCalls:
             return self._call(request)
 
         response = yield from _hooked.enqueue(self._hooks, Enqueue(request.queue, follow_up=True), send)
-        self._supported = True
         return _set_of(response.set)
 
     def close(self, name: str) -> Steps[TaskSet]:
@@ -85,7 +56,7 @@ class SetCalls:
         return _set_of(response.set)
 
     def get(self, name: str, timeout: Optional[float] = None) -> Steps[TaskSet]:
-        response = yield from self._call(set_pb2.GetSetRequest(name=_arguments.label("name", name)), timeout)
+        response = yield from self._call(set_pb2.GetSetRequest(name=_arguments.label("name", name)), timeout=timeout)
         return _set_of(response.set)
 
     def list(self) -> Steps[List[TaskSet]]:
@@ -116,12 +87,3 @@ class SetCalls:
                               f"{found.pending} pending")
             yield Pause(min(pause, limit.left))
             pause = min(pause * 1.5, POLL_MOST)
-
-    def _call(self, request: Any, timeout: Optional[float] = None) -> Steps[Any]:
-        try:
-            return (yield from self._call_node(request, timeout=timeout))
-        except Error as error:
-            if error.code != "UNIMPLEMENTED":
-                raise
-            raise UpgradeNeeded("the node is too old for sets; upgrade all nodes", code="FAILED_PRECONDITION",
-                                reason="UPGRADE_NEEDED") from None

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import codecs
+import contextlib
 import os
 import re
 from dataclasses import dataclass
@@ -140,16 +142,21 @@ class Settings:
         return (("authorization", f"Bearer {_read(self.token_file, _token).decode()}"),) if self.token_file else ()
 
 
+def _text(data: bytes) -> bytes:
+    """Drops a byte-order mark, and white space at both ends."""
+    with contextlib.suppress(UnicodeDecodeError):
+        if b"\0" not in data:  # UTF-16 without a mark is valid UTF-8, but has zeros
+            return data.decode("utf-8-sig").encode().strip()
+    raise ValueError("it is not UTF-8 text, but perhaps UTF-16 or binary; save it as UTF-8")
+
+
+def _pem(data: bytes) -> bytes:
+    """Any bytes can stand around the blocks, so the encoding matters only if there is none."""
+    return data.removeprefix(codecs.BOM_UTF8).strip() if b"-----BEGIN" in data else _text(data)
+
+
 def _token(data: bytes) -> bytes:
-    """Also reads what Windows saves: UTF-16, and byte-order marks."""
-    if data.startswith((b"\xff\xfe\0\0", b"\0\0\xfe\xff")):
-        raise ValueError("it is UTF-32; save it as UTF-8")
-    encoding = "utf-8"
-    if data.startswith(b"\xff\xfe") or data[1:2] == b"\0":
-        encoding = "utf-16-le"
-    elif data.startswith((b"\xfe\xff", b"\0")):
-        encoding = "utf-16-be"
-    token = data.decode(encoding, errors="replace").lstrip("\ufeff").encode().strip()
+    token = _text(data)
     if not re.fullmatch(b"[ -~]*", token):
         raise ValueError("a token file must contain one line of visible characters")
     if len(token) >= TOKEN_CHARACTERS_MIN:
@@ -171,7 +178,7 @@ def _unless_secret(text: str) -> str:
     return text if is_name or os.path.lexists(text) or os.path.isdir(os.path.dirname(text).rstrip("/")) else "(not shown)"
 
 
-def _read(path: str, parse: Callable[[bytes], bytes] = bytes.strip) -> bytes:
+def _read(path: str, parse: Callable[[bytes], bytes] = _pem) -> bytes:
     """The file as it is now, because tokens and certificates are renewed. While it can't be read, as it was."""
     try:
         with open(path, "rb") as file:

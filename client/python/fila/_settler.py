@@ -11,7 +11,7 @@ from typing import Any, Awaitable, Callable, Container, Deque, Dict, List, Optio
 from fila import _calls, _clock, _policy
 from fila._steps import Steps
 from fila._worker import Settlement, follow_ups_refused, lease_of, retry_delay, returned
-from fila.errors import Error, UpgradeNeeded
+from fila.errors import Error
 from fila.tasks import Task
 from fila.v1 import queue_pb2
 
@@ -111,11 +111,6 @@ class Settler:
             try:
                 return await self._carry_out(self._calls.call(request, timeout=_patience(request)))
             except Error as error:
-                if isinstance(error, UpgradeNeeded) and getattr(request, "snooze", False):
-                    log.warning("the snooze of task %s counts as an attempt: %s", request.leases[0].task_id, error)
-                    request.snooze = request.whole_group = False
-                    request.reason = request.reason or "snoozed"
-                    continue
                 if not error.temporary:
                     log.error("tasks of queue %s stay leased: %s", self._queue, error)
                     return None

@@ -7,7 +7,6 @@ from typing import Any, Callable, Optional, Tuple, Union
 
 from fila import _arguments
 from fila._steps import Steps
-from fila.errors import Error, UpgradeNeeded
 from fila.status import Progress, TaskStatus
 from fila.tasks import Label, Receipt, Result
 from fila.v1 import admin_pb2
@@ -19,13 +18,7 @@ _STATES[admin_pb2.TASK_STATE_ACKED] = "done"  # as in Receipt.first_state
 def get_status(call: Callable[[Any], Steps[Any]], queue: Union[str, Receipt],
                task_id: Optional[Label]) -> Steps[TaskStatus]:
     queue, task_id = _named("status", queue, task_id)
-    try:
-        return _status_of((yield from call(admin_pb2.GetTaskStatusRequest(queue=queue, task_id=task_id))))
-    except Error as error:
-        if error.code != "UNIMPLEMENTED":
-            raise
-        raise UpgradeNeeded("the node is too old to report a task's status; upgrade all nodes to 0.4.0",
-                            code="FAILED_PRECONDITION", reason="UPGRADE_NEEDED") from None
+    return _status_of((yield from call(admin_pb2.GetTaskStatusRequest(queue=queue, task_id=task_id))))
 
 
 def cancel(call: Callable[[Any], Steps[Any]], queue: Union[str, Receipt], task_id: Optional[Label]) -> Steps[bool]:

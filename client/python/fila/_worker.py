@@ -113,7 +113,7 @@ _chance = random.SystemRandom()  # programs seed the usual generator, and then a
 
 
 def retry_delay(attempt: int) -> float:
-    """The backoff of a queue without retry settings, for nodes older than 0.5.0."""
+    """The backoff of a queue without retry settings."""
     return min(RETRY_FIRST * 2.0 ** min(max(attempt, 1) - 1, 20), RETRY_MOST) * _chance.uniform(1.0, 1.25)
 
 
@@ -243,6 +243,7 @@ def _chosen_delay(error: Union[Later, Retry]) -> Optional[float]:
 
 def returned(task: Task, reason: str, delay: Optional[Seconds] = 0.0, stack_trace: str = "") -> queue_pb2.NackRequest:
     """The request that gives a task back to be tried again. Counts as an attempt. With None, the queue's backoff applies."""
+    # A delay also goes with `backoff`, which a new 0.6.0 cluster can ignore until its leader has heard every node.
     return queue_pb2.NackRequest(queue=task.queue, leases=[lease_with_progress(task)], reason=cut(reason),
                                  delay=duration(retry_delay(task.attempt) if delay is None else delay),
                                  backoff=delay is None, stack_trace=stack_trace)

@@ -7,7 +7,7 @@ import socket
 
 from fila.v1 import queue_pb2
 
-VERSION = "0.6.0"  # a copy of the package that was never installed has no metadata to read it from
+VERSION = "0.7.0"  # pyproject.toml reads it from here
 HOST_BYTES = 110  # leaves room for a process id in the 128 bytes of a worker's id
 
 

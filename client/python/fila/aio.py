@@ -170,7 +170,7 @@ class Client:
         return self._settings, self._calls.hooks
 
     def __setstate__(self, state: Tuple[_settings.Settings, Sequence[Hook]]) -> None:
-        self._begin(*(state if isinstance(state, tuple) else (state, ())))  # version 0.2.0 pickled only the settings
+        self._begin(*state)
 
     async def _carry_out(self, steps: Steps[T]) -> T:
         self._lookout.start()

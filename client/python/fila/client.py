@@ -68,7 +68,7 @@ class Client:
         queue's tasks, but the call waits for room in a full one, for up to the client's timeout.
 
         With atomic=True, it adds all tasks or none, up to 1,000 and 4 MiB, and raises the error of one that is
-        refused. For several queues, that needs version 0.4.0 on all nodes."""
+        refused."""
         return self._carry_out(self._calls.enqueue_across(tasks, atomic, set))
 
     def wait(self, receipt: Receipt, timeout: Optional[Seconds] = float("inf")) -> Result:
@@ -79,7 +79,7 @@ class Client:
     def status(self, queue: Union[str, Receipt], task_id: Optional[Label] = None) -> TaskStatus:
         """Returns a task's state and result without waiting. It takes a queue and an id, or only a Receipt, and needs the
         permission `status`. A finished task is found for 10 minutes, or for as long as its queue keeps it. Raises NotFound
-        after that, and UpgradeNeeded if the node is older than 0.4.0."""
+        after that."""
         return self._carry_out(self._calls.status(queue, task_id))
 
     def open_set(self, name: str, queue: str, payload: object = None, *, abandon_after: Optional[Seconds] = None,
@@ -185,7 +185,6 @@ class Client:
     async def _run(self, workers: Tuple[Callable[..., object], ...], grace: Optional[Seconds],
                    stuck: Optional[Seconds]) -> None:
         async with aio.Client._of(self._settings, self._calls.hooks) as client:
-            client._calls.traces = self._calls.traces  # one warning for both
             self._workers.append(client)
             try:
                 await client.run(*workers, grace=grace, stuck=stuck)
@@ -212,7 +211,7 @@ class Client:
         return self._settings, self._calls.hooks
 
     def __setstate__(self, state: Tuple[_settings.Settings, Sequence[Hook]]) -> None:
-        self._begin(*(state if isinstance(state, tuple) else (state, ())))  # version 0.2.0 pickled only the settings
+        self._begin(*state)
 
     def _carry_out(self, steps: Steps[T]) -> T:
         self._lookout.start()

@@ -51,4 +51,4 @@ class Queue:
     settings: QueueSettings  # all of them
     deliveries_paused: bool = False  # it delivers no tasks
     enqueues_paused: bool = False  # it accepts no new tasks
-    retrying: int = 0  # failed tasks among the delayed, ready and leased ones; 0 until all nodes have 0.6.0
+    retrying: int = 0  # failed tasks among the delayed, ready and leased ones

@@ -183,9 +183,9 @@ class Task(_Body):
     deferred: bool = False  # with a traceparent: it was not due when its producer sent it
     snoozes: int = 0  # how often it was snoozed (Later)
     group: str = ""  # as enqueued
-    priority: int = 0  # as enqueued; 0 from a node older than 0.4.0
+    priority: int = 0  # as enqueued
     enqueued_at: Optional[datetime] = None  # when it was added, by the nodes' clocks
-    last_attempt: bool = False  # if it fails, the task becomes a dead letter; never true with nodes older than 0.5.0
+    last_attempt: bool = False  # if it fails, the task becomes a dead letter
     checkpoint: Any = field(default=None, repr=False)  # what save_checkpoint last got, in this delivery or an earlier one
     stopping: bool = field(default=False, repr=False)  # the worker has begun to stop; `raise Later(0)` hands the task back
     _warned: bool = field(default=False, init=False, repr=False)  # the handler has seen that the lease is lost
@@ -234,7 +234,7 @@ class Task(_Body):
     def save_checkpoint(self, value: object) -> Awaitable[None]:
         """Saves where the next delivery should go on: anything JSON, up to 4 KiB; None removes it. Returns when a majority
         of the nodes has it. In an `async def`, await it. While no node answers, it tries for as long as the lease lasts.
-        Raises Invalid if it is too large, LeaseLost, Unavailable, or UpgradeNeeded if a node is older than 0.6.0."""
+        Raises Invalid if it is too large, LeaseLost or Unavailable."""
         encoded = b"" if value is None else encode_json(value, "the checkpoint")
         if len(encoded) > _CHECKPOINT_BYTES:
             raise _arguments.invalid("the checkpoint", f"has {len(encoded)} bytes; the limit is {_CHECKPOINT_BYTES}",

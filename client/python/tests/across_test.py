@@ -16,21 +16,6 @@ import fila.aio
 from fila.v1 import admin_pb2
 
 
-class OlderNodes:
-    """Sends the queue "-" under a name that is as invalid for these nodes as that one is for older ones."""
-
-    def __init__(self, client):
-        self.queues, self._call = [], client._calls.call
-        client._calls.call = self
-
-    def __call__(self, request):
-        self.queues.append(request.queue)
-        sent = type(request)()
-        sent.CopyFrom(request)
-        sent.queue = "--" if request.queue == "-" else request.queue
-        return self._call(sent)
-
-
 class Across(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -70,21 +55,17 @@ class Across(unittest.TestCase):
             self.assertEqual(len(call.result()), len(pairs))
         self.assertEqual(self.ids("ok-full"), ["0", "1", "2"])
 
-    def test_tasks_of_a_forbidden_paused_or_lastingly_full_queue_fail_alone_on_new_and_older_nodes(self):
+    def test_tasks_of_a_forbidden_paused_or_lastingly_full_queue_fail_alone(self):
         self.cluster.fila("queue", "create", "ok-tiny", "--max-bytes", "1")
         self.cluster.fila("queue", "create", "ok-paused")
         self.admin.call(admin_pb2.PauseQueueRequest(queue="ok-paused", enqueues=True))
-        for age in "new", "older":
-            with self.subTest(age), self.connect(timeout=3) as client:
-                older = OlderNodes(client) if age == "older" else None
-                with self.assertRaises(fila.BatchFailed) as caught:
-                    client.enqueue_across([(queue, fila.NewTask("hello", id=n)) for n, queue in enumerate(
-                        ["secret", f"ok-{age}", "ok-paused", "ok-tiny", f"ok-{age}", "Not a name"])])
-                self.assertEqual({n: error.reason for n, error in caught.exception.errors.items()},
-                                 {0: "PERMISSION_DENIED", 2: "QUEUE_PAUSED", 3: "QUEUE_FULL", 5: "QUEUE_INVALID"})
-                self.assertRegex(str(caught.exception.errors[3]), r"^tasks\[3\], for the queue ok-tiny: ")
-                self.assertEqual((self.ids(f"ok-{age}"), self.ids("secret")), (["1", "4"], []))
-        self.assertEqual(older.queues[:5], ["-", "secret", "ok-older", "ok-paused", "ok-tiny"])
+        with self.connect(timeout=3) as client, self.assertRaises(fila.BatchFailed) as caught:
+            client.enqueue_across([(queue, fila.NewTask("hello", id=n)) for n, queue in enumerate(
+                ["secret", "ok-open", "ok-paused", "ok-tiny", "ok-open", "Not a name"])])
+        self.assertEqual({n: error.reason for n, error in caught.exception.errors.items()},
+                         {0: "PERMISSION_DENIED", 2: "QUEUE_PAUSED", 3: "QUEUE_FULL", 5: "QUEUE_INVALID"})
+        self.assertRegex(str(caught.exception.errors[3]), r"^tasks\[3\], for the queue ok-tiny: ")
+        self.assertEqual((self.ids("ok-open"), self.ids("secret")), (["1", "4"], []))
 
     def test_an_atomic_call_adds_all_or_nothing(self):
         first = ("ok-first", fila.NewTask("", id="a"))
@@ -101,9 +82,6 @@ class Across(unittest.TestCase):
             client.enqueue_across([first, ("ok-small", "hello")], atomic=True)
         with self.assertRaisesRegex(fila.Invalid, "up to 1,000"):
             self.admin.enqueue_across([first] * 1001, atomic=True)
-        with self.connect() as client, self.assertRaises(fila.UpgradeNeeded):
-            OlderNodes(client)
-            client.enqueue_across([first, ("ok-second", "")], atomic=True)
         self.assertEqual((self.ids("ok-first"), self.ids("ok-second")), ([], ["taken"]))
 
         async def add():

@@ -24,12 +24,8 @@ from celery_stage import HERE, Shop
 from kombu.common import Broadcast
 from kombu.exceptions import OperationalError
 
-from fila import errors
 from fila._celery import broadcast_jobs, broadcast_parts
 from fila._celery.broadcast_parts import Outgoing
-from fila._celery.broadcast_roles import Role, Target
-from fila._celery.broker import Broker
-from fila.rpc import status_pb2
 from fila.v1 import admin_pb2, broadcast_pb2
 
 CLUSTER = Cluster(handover_seconds=None)
@@ -303,12 +299,6 @@ class OldDeployments(Case):
             office.until("events come", seen)
         said, = [line for line in office.log().splitlines() if "remote control is off" in line]
         self.assertIn('listen = ["celery.pidbox"] and broadcast = ["reply.celery.pidbox"]', said)
-
-    def test_are_told_to_upgrade_old_nodes(self):
-        target = Target(Broker.of(f"fila://{CLUSTER.servers}", {}, None, None), "celery.pidbox", Role.COMMANDS)
-        for error in errors.failure_of(status_pb2.Status(code=12)).error, errors.UpgradeNeeded("a member is old"):
-            self.assertFalse(error.temporary)
-            self.assertIn("upgrade all nodes", target.explain(error, "listen"))
 
 
 class Slow(Case):

@@ -18,9 +18,8 @@ from harness.cluster import Cluster, caller
 from celery.app.task import Context
 from celery_stage import HERE, Shop
 
-from fila import _warnings, errors
-from fila._celery import calls, replies
-from fila.v1 import queue_pb2
+from fila import _warnings
+from fila._celery import replies
 
 CLUSTER = Cluster((1,)).guard("of-the-test", caller("test", "of-the-test", admin=["*"]),
                               caller("shop", "of-celery", enqueue=["*"], dequeue=["*"]))
@@ -236,18 +235,6 @@ class AResultStays(unittest.TestCase):
     def test_in_an_ordinary_queue_if_the_user_has_named_it(self):
         store("answers")
         self.assertEqual(CLUSTER.call("queues/answers")["settings"]["expired_tasks"], "EXPIRED_TASKS_DEAD")
-
-    def test_in_an_ordinary_queue_while_a_node_is_too_old(self):
-        queue, call = str(uuid.uuid4()), calls.call
-
-        def beside_an_old_node(client, request, seconds=None):
-            if isinstance(request, queue_pb2.EnqueueRequest) and request.temporary_queue and request.queue == queue:
-                raise errors.UpgradeNeeded("node 3 has an older version")
-            return call(client, request, seconds)
-
-        with mock.patch.object(calls, "call", beside_an_old_node):
-            store(queue)
-        self.assertEqual(counts_of(queue)["ready"], "1")
 
 
 if __name__ == "__main__":

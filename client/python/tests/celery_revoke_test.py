@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """A revoked task never runs, with real workers on real nodes. Needs a build.
 
-The workers here hear no broadcasts, unless a test says so. Upgrade and UpgradeFrom0_3 build a release, so they run
-only if they are named.
+The workers here hear no broadcasts, unless a test says so. Upgrade builds the last release, so it runs only if it is
+named.
 """
 
 import os
@@ -15,7 +15,7 @@ from unittest import mock
 
 sys.path.append(f"{sys.path[0]}/../../../tests")
 
-from harness import FILAD, PATIENCE_SECONDS, TOP, main, output_of, wait_until
+from harness import FILAD, PATIENCE_SECONDS, TOP, main, output_of
 from harness.cluster import Cluster, caller
 
 from celery import _state, chord
@@ -262,21 +262,14 @@ class Ids(unittest.TestCase):
         self.assertTrue(is_revoked(30 * DAY, successor["properties"]))
 
 
-class OnARelease(Case):
-    def start(self, name):
-        """Returns a cluster of that release, and a shop on it. A node that restarts gets this build."""
-        release = output_of(TOP / "tests/releases/build-release.sh", name, seconds=3600).strip()
+class Upgrade(Case):
+    def test_revokes_from_every_mix_with_the_last_release_hold(self):
+        release = output_of(TOP / "tests/releases/build-release.sh", "last", seconds=3600).strip()
         cluster = Cluster(handover_seconds=None)
         self.addCleanup(cluster.close)
         cluster._command[0] = f"{release}/filad"
         shop = self.deployment(cluster.start_all(), producer="", worker="")
-        cluster._command[0] = FILAD
-        return cluster, shop
-
-
-class Upgrade(OnARelease):
-    def test_revokes_from_every_mix_with_the_last_release_hold(self):
-        cluster, shop = self.start("last")
+        cluster._command[0] = FILAD  # for each node that restarts
         unwanted = []
         for node in cluster.ids:
             unwanted.append(shop.send("record", "unwanted"))
@@ -288,33 +281,6 @@ class Upgrade(OnARelease):
         for task in unwanted:
             shop.await_state(task, "REVOKED")
         self.assertEqual(shop.notes("unwanted"), [])
-
-
-class UpgradeFrom0_3(OnARelease):
-    def test_revokes_hold_once_the_last_node_is_new_also_for_tasks_from_before(self):
-        cluster, shop = self.start("0.3.0")
-        worker, unwanted, _ = shop.fill("prefork")
-
-        def warnings_of_revoke(task_id):
-            program = f"from celery_app import app; app.control.revoke('{task_id}')"
-            return subprocess.run([sys.executable, "-c", program], env=shop.environment(), capture_output=True,
-                                  text=True, check=True).stderr
-
-        for node in cluster.ids:
-            self.assertIn("upgrade all nodes", warnings_of_revoke("other"))
-            if node == 3:
-                shop.let_end("first")
-                shop.wait_for("wanted")
-                worker.terminate()
-                worker.wait(PATIENCE_SECONDS)
-                unwanted = shop.send("record", "from before")
-            cluster.stop(node)
-            cluster.start(node)
-            cluster.wait_ready()
-        wait_until("the cluster stores it", lambda: "upgrade all nodes" not in warnings_of_revoke(unwanted.id))
-        shop.worker("--pool=solo")
-        shop.await_state(unwanted, "REVOKED")
-        self.assertEqual(shop.notes("from before"), [])
 
 
 if __name__ == "__main__":

@@ -130,28 +130,26 @@ class CustomersWithoutNodes(unittest.IsolatedAsyncioTestCase):
         self.assertEqual([[task.task_id for task in request.tasks] for _, request in self.cluster.asked],
                          [["a1", "b1"], ["a1"], ["a2", "b2", "1", "2"]])
 
-    async def test_a_refused_snooze_becomes_a_retry_and_keeps_its_place_until_then(self):
+    async def test_a_groups_snooze_is_sent_before_the_next_dequeue(self):
         async def carry_out(steps):
-            if len(self.cluster.asked) == 3:
+            if len(self.cluster.asked) == 2:
                 run.stop()
             if steps.gi_frame.f_locals["request"].DESCRIPTOR.name == "NackRequest":
                 for _ in range(20):  # a dequeue could overtake it
                     await asyncio.sleep(0)
             return self.cluster.carry_out(steps)
 
+        task = queue_pb2.LeasedTask(task_id="1", payload=b"busy", group="a", lease_duration={"seconds": 30})
         self.cluster.answers = [
-            queue_pb2.DequeueResponse(tasks=[queue_pb2.LeasedTask(task_id="1", payload=b"busy", group="a")]),
-            logic_test.status("FAILED_PRECONDITION", "UPGRADE_NEEDED"),
+            queue_pb2.DequeueResponse(tasks=[task]),
             queue_pb2.NackResponse(results=[queue_pb2.NackResult(status=queue_pb2.ACK_STATUS_OK)]),
             *[queue_pb2.DequeueResponse()] * 3]
         self.cluster.now = asyncio.get_running_loop().time()
         run = _run.Run(carry_out, self.calls, [fila.worker("q", prefetch=0)(call_customer)], None, False, None)
-        with self.assertLogs("fila", "WARNING") as logs:
-            await asyncio.wait_for(run.until_stopped(), PATIENCE_SECONDS)
-        self.assertEqual([(nack.snooze, nack.whole_group, nack.delay.seconds, nack.reason)
-                          for _, nack in self.cluster.asked[1:3]],
-                         [(True, True, HOUR, "HTTP 429"), (False, False, HOUR, "HTTP 429")])
-        self.assertRegex("\n".join(logs.output), "^.*the snooze of task 1 counts as an attempt.*$")
+        await asyncio.wait_for(run.until_stopped(), PATIENCE_SECONDS)
+        _, nack = self.cluster.asked[1]
+        self.assertEqual((nack.snooze, nack.whole_group, nack.delay.seconds, nack.reason),
+                         (True, True, HOUR, "HTTP 429"))
 
     def test_a_snooze_checks_its_delay_and_can_be_pickled(self):
         self.assertRaisesRegex(TypeError, "delay must be seconds", fila.Later, "HTTP 429")

@@ -721,16 +721,29 @@ class Settings(unittest.TestCase):
                 else:
                     self.assertEqual(" ".join(self.servers(given.replace("<CR>", "\r"))), meant)
 
-    def test_read_token_files_from_windows_and_refuse_other_files(self):
+    def test_read_a_token_file_only_if_it_is_one_line_of_utf_8(self):
         with tempfile.TemporaryDirectory() as folder:
-            for encoding in ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"):
+            for encoding in ("utf-8", "utf-8-sig"):
                 file = pathlib.Path(folder, encoding)
                 file.write_bytes("secret\r\n".encode(encoding))
                 self.assertEqual(fila.Client("x:1", token_file=file)._settings.metadata()[0][1], "Bearer secret")
             file = pathlib.Path(folder, "wrong")
-            for data, cause in (("a".encode("utf-32"), "UTF-32"), (b"a\nb", "one line"), (b"a" * (5 << 20), "4MiB")):
+            for data, cause in (("a".encode("utf-16"), "not UTF-8"), ("a".encode("utf-16-le"), "not UTF-8"),
+                                (b"caf\xe9", "not UTF-8"), (b"a\nb", "one line"), (b"a" * (5 << 20), "4MiB")):
                 file.write_bytes(data)
                 self.assertRaisesRegex(ValueError, cause, fila.Client, "x:1", token_file=file)
+
+    def test_pass_on_a_pem_file_with_any_bytes_around_its_blocks(self):
+        block = b"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----"
+        named = b"friendlyName: caf\xe9\n" + block
+        with tempfile.TemporaryDirectory() as folder, mock.patch("grpc.ssl_channel_credentials") as credentials:
+            file = pathlib.Path(folder, "ca.pem")
+            file.write_bytes(block.decode().encode("utf-16"))
+            self.assertRaisesRegex(ValueError, "not UTF-8", fila.Client, "x:1", tls_ca=file)
+            for data, passed in ((named, named), (b"\xef\xbb\xbf" + block, block)):
+                file.write_bytes(data)
+                fila.Client("x:1", tls_ca=file)._settings.credentials(None)
+                credentials.assert_called_with(passed)
 
     def test_follow_a_token_file_that_is_replaced(self):
         with tempfile.TemporaryDirectory() as folder:

@@ -8,12 +8,11 @@ import unittest
 from datetime import datetime, timedelta, timezone
 from typing import Any, Callable, List
 
-import logic_test
 from harness import PATIENCE_SECONDS
 from harness.cluster import Cluster, caller
 
 import fila.aio
-from fila import _calls, _worker
+from fila import _worker
 from fila.v1 import admin_pb2, queue_pb2
 
 TOKEN, PRODUCER_TOKEN = "token-of-an-operator", "token-of-a-producer"
@@ -156,9 +155,3 @@ class Statuses(WithNode):
             self.assertRaises(fila.Denied, producer.status, producer.enqueue("closed", ""))
             self.assertRaisesRegex(TypeError, "task_id", producer.status, "open")
             self.assertRaisesRegex(TypeError, "task_id", producer.status, receipt, "another")
-
-    def test_an_old_node_needs_an_upgrade(self) -> None:
-        cluster = logic_test.Cluster()
-        cluster.answers = [logic_test.status("UNIMPLEMENTED")]
-        with self.assertRaisesRegex(fila.UpgradeNeeded, "0.4.0"):
-            cluster.carry_out(_calls.Calls(logic_test.NODES, 30.0).status("mail", "1"))

@@ -23,7 +23,7 @@ os.environ["FILAD"] = str(FILAD)
 import fila.testing
 from album_test import Album  # noqa: F401
 from fila import _calls, _set_calls
-from fila.v1 import queue_pb2, schedule_pb2, set_pb2
+from fila.v1 import queue_pb2, schedule_pb2
 
 PROGRAMS = os.environ | {"PYTHONPATH": str(TOP / "client/python"), "PYTHONDONTWRITEBYTECODE": "1"}
 
@@ -132,21 +132,6 @@ class SetsWithoutNodes(unittest.TestCase):
 
     def asked(self):
         return [type(request).__name__ for _, request in self.cluster.asked]
-
-    def test_an_old_node_gets_no_member(self):
-        member = fila.NewTask("x", set="album")
-        complete = queue_pb2.CompleteAndEnqueueRequest(follow_ups=[queue_pb2.EnqueueRequest(task=member.message())])
-        for steps in (self.calls.enqueue("q", member), self.calls.enqueue_many("q", ["plain", member]),
-                      self.calls.call(complete)):
-            self.cluster.answers = [logic_test.status("UNIMPLEMENTED")]
-            self.assertRaises(fila.UpgradeNeeded, self.cluster.carry_out, steps)
-        self.assertEqual(self.asked(), ["GetSetRequest"] * 3)
-
-    def test_the_client_asks_only_until_it_has_seen_a_set(self):
-        self.cluster.answers = [set_pb2.GetSetResponse()]
-        for _ in range(2):
-            self.cluster.carry_out(self.calls.enqueue("q", fila.NewTask("x", set="album")))
-        self.assertEqual(self.asked(), ["GetSetRequest", "EnqueueRequest", "EnqueueRequest"])
 
     def test_a_delete_whose_answer_was_lost_succeeds(self):
         self.cluster.answers = [logic_test.status("UNAVAILABLE"), logic_test.status("NOT_FOUND", "SET_NOT_FOUND")]

@@ -49,8 +49,6 @@ class Target(NamedTuple):
 
     def explain(self, error: errors.Error, permission: str) -> str:
         """Why a call failed that needs this permission: broadcast or listen."""
-        if error.code == "UNIMPLEMENTED" or isinstance(error, errors.UpgradeNeeded):
-            return "a node of the cluster runs Fila 0.2.0 or older; upgrade all nodes"
         if error.code != "PERMISSION_DENIED":
             return str(error)
         needs = f'{permission} = ["{self.channel}"]'

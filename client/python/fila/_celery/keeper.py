@@ -231,10 +231,8 @@ class Keeper:
         """Which are revoked. If the cluster does not say that in time, the worker's gate asks again."""
         if standings := [lease.standing for lease in leases if lease.standing]:
             check, client = Check(self._broker, standings), self._client
-            try:
+            with contextlib.suppress(Error):
                 check.answered(await client._carry_out(client._calls.call(check.request, timeout=CHECK_SECONDS)))
-            except Error as error:
-                check.failed(error)
 
     async def _insist(self, request: queue_pb2.DequeueRequest) -> Any:
         while True:

@@ -1,7 +1,7 @@
 """Warns of tasks in the queue that has a consumer's name without its prefix.
 
-Version 0.2.0 ignored the prefix, so its producers put their tasks there. They can also be another deployment's, so
-nothing here runs or moves them.
+They may be from before the application got its prefix. They can also be another deployment's, so nothing here runs
+or moves them.
 """
 
 from __future__ import annotations

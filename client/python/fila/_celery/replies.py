@@ -67,7 +67,7 @@ class _OwnQueue:
             began = _clock.now()
             backend.result_consumer._connection.close()  # returns the replies that its keeper holds
             until += _clock.now() - began
-        with contextlib.suppress(errors.Denied, errors.UpgradeNeeded):
+        with contextlib.suppress(errors.Denied):
             self._decline(until)
         self._empty(until)
         return until
@@ -137,8 +137,7 @@ def enqueue(client: Client, request: queue_pb2.EnqueueRequest, seconds: Optional
     """For every message that a channel adds to a queue."""
     reply = _storing.get()
     if reply and "task" not in request.task.headers:
-        with contextlib.suppress(errors.UpgradeNeeded):
-            return _send(client, request, reply, seconds)
+        return _send(client, request, reply, seconds)
     calls.call(client, request, seconds)
 
 

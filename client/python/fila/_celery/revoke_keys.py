@@ -13,7 +13,6 @@ from celery import _state
 
 from fila._celery import broadcast_lines
 from fila._celery.broker import Broker
-from fila.errors import Error
 from fila.v1 import queue_pb2
 
 HEADER = "fila-revoke-key"
@@ -70,7 +69,7 @@ class Standing:
 
     @staticmethod
     def of(task: queue_pb2.LeasedTask) -> Optional[Standing]:
-        """None for a message that is no task. Producers before 0.4.0 send only the header `id`."""
+        """None for a message that is no task. A stored task may have only the header `id`."""
         headers = task.headers
         if HEADER not in headers and not ("task" in headers and "id" in headers):
             return None
@@ -106,18 +105,8 @@ class Check:
             standing.revoked_at = times.get(standing.task_id, standing.revoked_at)
             standing.checked_at = self._began
 
-    def failed(self, error: Error) -> bool:
-        """Whether that is an answer too: a cluster with an old node has no revoked tasks."""
-        if error.code == "UNIMPLEMENTED":
-            self.answered(queue_pb2.CheckRevokedResponse())
-        return error.code == "UNIMPLEMENTED"
-
 
 def ask(broker: Broker, standings: Sequence[Standing], seconds: float) -> None:
     """Makes a Check from a worker or its pool, and waits for it. Raises an Error if it has no answer."""
     check = Check(broker, standings)
-    try:
-        check.answered(broadcast_lines.call(broker.settings, check.request, seconds))
-    except Error as error:
-        if not check.failed(error):
-            raise
+    check.answered(broadcast_lines.call(broker.settings, check.request, seconds))

@@ -21,7 +21,7 @@ CALL_KEYS = 1000
 def send_command(broker: Broker, message: Raw, broadcast: Callable[[bool], None]) -> None:
     """For any command of remote control. `broadcast` learns whether the cluster has stored it.
 
-    Raises errors.Error if the cluster may not have stored a revoke that it supports and permits.
+    Raises errors.Error if the cluster may not have stored a revoke that it permits.
     """
     arguments = _arguments_of_revoke(message)
     keys = list(dict.fromkeys(map(key_of, maybe_list(arguments.get("task_id")) or ())))
@@ -30,7 +30,10 @@ def send_command(broker: Broker, message: Raw, broadcast: Callable[[bool], None]
     try:
         is_leased = _store(broker, keys)
     except errors.Error as error:
-        notices.warn_once(f"revoke() only tells the workers that run now, and they forget it, because {_lack(error)}")
+        if error.code != "PERMISSION_DENIED":
+            raise
+        notices.warn_once("revoke() only tells the workers that run now, and they forget it, because this caller lacks "
+                          f'revoke = ["{error.metadata.get("scope")}"] in the nodes\' auth file')
         return broadcast(False)
     trusted_until = _clock.now() + FRESH_SECONDS * is_leased
     try:
@@ -60,12 +63,3 @@ def _store(broker: Broker, keys: List[str]) -> bool:
             response = broadcast_lines.call(broker.settings, request, broker.settings.timeout)
             is_leased, more = is_leased or response.leased, response.more
     return is_leased
-
-
-def _lack(error: errors.Error) -> str:
-    """What the cluster lacks. Raises any other error."""
-    if error.code == "UNIMPLEMENTED" or isinstance(error, errors.UpgradeNeeded):
-        return "a node of the cluster runs Fila 0.3.0 or older; upgrade all nodes"
-    if error.code == "PERMISSION_DENIED":
-        return f'this caller lacks revoke = ["{error.metadata.get("scope")}"] in the nodes\' auth file'
-    raise error
