@@ -3,12 +3,8 @@ package fila
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
-
-	"fila.example/fila/filapb"
-	"google.golang.org/grpc/codes"
 )
 
 // The queue of a batch whose tasks name their own.
@@ -21,8 +17,7 @@ type QueueTask struct {
 }
 
 // EnqueueAcross is EnqueueBatch for tasks of several queues, which share their calls. A full or forbidden queue holds up
-// no other queue's tasks, but the call waits for room in a full one, for up to the client's timeout. Until all nodes have
-// version 0.4.0, each queue gets calls of its own.
+// no other queue's tasks, but the call waits for room in a full one, for up to the client's timeout.
 func (c *Client) EnqueueAcross(ctx context.Context, tasks []QueueTask) ([]Receipt, error) {
 	var a *across
 	err := c.aroundEach(ctx, tasks, func(ctx context.Context, prepared *across) error {
@@ -36,8 +31,7 @@ func (c *Client) EnqueueAcross(ctx context.Context, tasks []QueueTask) ([]Receip
 }
 
 // EnqueueAtomically adds all tasks or none: up to 1,000, with 4 MiB in total. It returns one receipt per task, or the error
-// of one that is refused. For several queues, it needs version 0.4.0 on all nodes, and otherwise returns
-// ErrUpgradeNeeded.
+// of one that is refused.
 func (c *Client) EnqueueAtomically(ctx context.Context, tasks []QueueTask) ([]Receipt, error) {
 	if len(tasks) == 0 {
 		return nil, nil
@@ -47,10 +41,6 @@ func (c *Client) EnqueueAtomically(ctx context.Context, tasks []QueueTask) ([]Re
 		request := a.request(a.positions())
 		request.Atomic = true
 		response, err := c.api.EnqueueBatch(ctx, request)
-		if isTooOld(request, err) && !errors.Is(err, ErrUpgradeNeeded) {
-			return &Error{Code: codes.FailedPrecondition, Reason: ErrUpgradeNeeded,
-				Message: "an atomic call for several queues needs version 0.4.0 on all nodes; nothing was done"}
-		}
 		for i, result := range response.GetResults() {
 			receipts = append(receipts, receiptOf(result.GetReceipt(), a.madeIDs[i]))
 		}
@@ -93,20 +83,12 @@ func (c *Client) aroundEach(ctx context.Context, tasks []QueueTask, send func(co
 	return from(ctx, queues)
 }
 
-// isTooOld reports whether the cluster has refused the request only because it has several queues.
-func isTooOld(request *filapb.EnqueueBatchRequest, err error) bool {
-	var e *Error
-	return request.Queue == ownQueues && errors.As(err, &e) &&
-		(e.Metadata["feature"] == "several_queues" || e.Reason == "QUEUE_INVALID" && e.Metadata["field"] == "queue")
-}
-
 // across is the state of an EnqueueAcross. Once a queue has refused a task for the moment, its tasks wait for all others.
 type across struct {
 	batch
 	held       map[string][]int     // the positions of those tasks, by queue
 	deadlines  map[string]time.Time // of the queues that have taken nothing since they refused a task
 	retryAfter time.Duration
-	oneByOne   bool // the cluster is too old
 }
 
 func (a *across) sendAll(ctx context.Context) error {
@@ -143,26 +125,17 @@ func (a *across) sendOrHold(ctx context.Context, positions []int) error {
 			free = append(free, position)
 		}
 	}
+	if len(free) == 0 {
+		return nil
+	}
 	// Queue by queue, which costs a node the least.
 	slices.SortStableFunc(free, func(one, other int) int { return cmp.Compare(a.queues[one], a.queues[other]) })
-	for len(free) > 0 {
-		part := free
-		if next := slices.IndexFunc(free, func(p int) bool { return a.queues[p] != a.queues[free[0]] }); a.oneByOne && next > 0 {
-			part = free[:next]
-		}
-		request := a.request(part)
-		refused, retryAfter, err := a.try(ctx, request, part)
-		if isTooOld(request, err) {
-			a.oneByOne = true
-			continue
-		}
-		if temporary(err) {
-			a.fail(free, err)
-			return err
-		}
-		a.hold(part, refused)
-		free, a.retryAfter = free[len(part):], max(a.retryAfter, retryAfter)
+	refused, retryAfter, err := a.try(ctx, a.request(free), free)
+	if temporary(err) {
+		return err
 	}
+	a.hold(free, refused)
+	a.retryAfter = max(a.retryAfter, retryAfter)
 	return nil
 }
 

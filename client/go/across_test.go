@@ -10,10 +10,7 @@ import (
 	"time"
 
 	"fila.example/fila"
-	"fila.example/fila/filapb"
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 )
 
 // tasksOf makes tasks from words such as "mail/1".
@@ -49,36 +46,6 @@ func TestAFullQueueHoldsUpNoOtherAndKeepsItsOrder(t *testing.T) {
 	}
 	if added := n.added(); !slices.Equal(added[1501:], []string{"full/first", "full/second"}) || !slices.Contains(added, "default/last") {
 		t.Errorf("the last tasks were %v", added[1499:])
-	}
-}
-
-func TestOlderNodesGetACallForEachQueueButNoAtomicOne(t *testing.T) {
-	n := startNode(t)
-	tooOld, _ := status.New(codes.InvalidArgument, "queue: must match").WithDetails(
-		&errdetails.ErrorInfo{Domain: "fila", Reason: "QUEUE_INVALID", Metadata: map[string]string{"field": "queue"}})
-	n.on(func(_ string, request any) error {
-		batch, _ := request.(*filapb.EnqueueBatchRequest)
-		switch {
-		case batch.GetQueue() == "-":
-			return tooOld.Err()
-		case batch.GetQueue() == "forbidden":
-			return refusal(codes.PermissionDenied, fila.ErrPermissionDenied, 0)
-		case slices.ContainsFunc(batch.GetTasks(), func(task *filapb.NewTask) bool { return task.Queue != "" }):
-			return refusal(codes.InvalidArgument, "TASK_QUEUE_NOT_ALLOWED", 0)
-		}
-		return nil
-	}, nil)
-	client := dial(t, fila.Config{}, n)
-	if _, err := client.EnqueueAtomically(t.Context(), tasksOf("a/0", "b/0")); !errors.Is(err, fila.ErrUpgradeNeeded) {
-		t.Errorf("an atomic call: %v", err)
-	}
-	_, err := client.EnqueueAcross(t.Context(), tasksOf("mail/1", "forbidden/2", "sms/3", "mail/4"))
-	var failed *fila.BatchError
-	if !errors.As(err, &failed) || len(failed.Unwrap()) != 1 || !errors.Is(failed.Errors[1], fila.ErrPermissionDenied) {
-		t.Errorf("the error is %v", err)
-	}
-	if added := n.added(); !slices.Equal(added, []string{"mail/1", "mail/4", "sms/3"}) {
-		t.Errorf("it added %v", added)
 	}
 }
 

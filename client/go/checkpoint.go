@@ -14,8 +14,7 @@ const checkpointBytesMax = 4 << 10 // queue.proto
 
 // SaveCheckpoint saves where the task's next delivery should go on, up to 4 KiB, and sets Checkpoint. An empty one removes
 // it. It returns when a majority of the nodes has it; while none answers, it tries until ctx or the lease ends. It fails with
-// ErrLeaseLost if the attempt is over, and with ErrUpgradeNeeded while a node is older than 0.6.0. Call it from one goroutine
-// at a time.
+// ErrLeaseLost if the attempt is over. Call it from one goroutine at a time.
 func (d *Delivery) SaveCheckpoint(ctx context.Context, checkpoint []byte) error {
 	if len(checkpoint) > checkpointBytesMax {
 		message := fmt.Sprintf("the checkpoint has %d bytes; the limit is %d", len(checkpoint), checkpointBytesMax)
@@ -47,8 +46,6 @@ func (r *run) saver(lease context.Context, task *filapb.LeasedTask) func(context
 			return err
 		case response.Results[0].Status != filapb.AckStatus_ACK_STATUS_OK:
 			return ErrLeaseLost
-		case !response.Results[0].GetCheckpointSaved():
-			return &Error{Code: codes.FailedPrecondition, Reason: ErrUpgradeNeeded, Message: "Checkpoints need version 0.6.0 on all nodes"}
 		}
 		return nil
 	}

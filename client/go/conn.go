@@ -33,14 +33,12 @@ const (
 // conn sends each call to the leader if possible, and repeats it until its outcome is known or its time is over. It
 // implements grpc.ClientConnInterface, so generated stubs can use it.
 type conn struct {
-	cluster        *cluster
-	sharing        *sharing
-	timeout        time.Duration
-	logger         *slog.Logger
-	lastWarned     atomic.Int64 // Unix time in nanoseconds
-	hasSets        atomic.Bool  // all nodes are known to support sets
-	warnedOfTraces atomic.Bool
-	warned         sync.Map // the reasons of the nodes' warnings that were logged
+	cluster    *cluster
+	sharing    *sharing
+	timeout    time.Duration
+	logger     *slog.Logger
+	lastWarned atomic.Int64 // Unix time in nanoseconds
+	warned     sync.Map     // the reasons of the nodes' warnings that were logged
 }
 
 // tryFor is a call option that replaces the client's timeout. An attempt that has begun gets the time to send its request.
@@ -62,9 +60,6 @@ func (c *conn) Invoke(ctx context.Context, method string, request, response any,
 	ctx, cancel := context.WithTimeout(ctx, timeout+grace)
 	defer cancel()
 	began := time.Now()
-	if err := c.checkSetSupport(ctx, request, options); err != nil {
-		return err
-	}
 	unknown := false
 	alone := func() *Error {
 		return c.attempt(ctx, laneOf(wait, size), wait, size, method, request, response, options)
@@ -75,11 +70,6 @@ func (c *conn) Invoke(ctx context.Context, method string, request, response any,
 		if failure == nil {
 			c.logWarnings(ctx, request, response)
 			return nil
-		}
-		if message, ok := request.(proto.Message); ok && failure.refusesTraces() {
-			if request = proto.Clone(message); c.dropTraces(ctx, failure, tasksIn(request)...) {
-				continue
-			}
 		}
 		unknown = failure.OutcomeUnknown || unknown && !failure.provesNothingDone()
 		failure.OutcomeUnknown = unknown

@@ -38,29 +38,22 @@ func TestARefusedTaskStaysAheadOfANewerOneWithItsKey(t *testing.T) {
 	}
 }
 
-func TestARefusedSnoozeBecomesARetryAndKeepsItsPlaceUntilThen(t *testing.T) {
+func TestAGroupsSnoozeIsSentBeforeTheNextDequeue(t *testing.T) {
 	n := startNode(t)
 	client := dial(t, fila.Config{}, n)
 	enqueue(t, client, 1)
-	nacks := make(chan string, 2)
+	nacks := make(chan string, 1)
 	n.on(func(_ string, request any) error {
-		nack, ok := request.(*filapb.NackRequest)
-		if ok {
+		if nack, ok := request.(*filapb.NackRequest); ok {
 			nacks <- fmt.Sprintf("%v %v %v %q after %d dequeue", nack.Snooze, nack.WholeGroup, nack.Delay.AsDuration(), nack.Reason, n.count("Dequeue"))
-		}
-		if nack.GetSnooze() {
-			return refusal(codes.FailedPrecondition, fila.ErrUpgradeNeeded, 0)
 		}
 		return nil
 	}, nil)
 	start(t, fila.Worker{Client: client, Queue: "mail", Handler: func(context.Context, *fila.Delivery) ([]byte, error) {
 		return nil, fila.SnoozeGroup(time.Hour, "")
 	}})
-	n.until(t, "the task is returned", func() bool { return n.tasks[0].reason != "" })
-	for _, want := range []string{`true true 1h0m0s "" after 1 dequeue`, `false false 1h0m0s "snoozed" after 1 dequeue`} {
-		if got := <-nacks; got != want {
-			t.Fatalf("got %s, want %s", got, want)
-		}
+	if got, want := <-nacks, `true true 1h0m0s "" after 1 dequeue`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

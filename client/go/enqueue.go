@@ -92,7 +92,7 @@ type Receipt struct {
 	// How many nodes had the task on disk when they answered.
 	ReplicasSynced int
 	// For a duplicate: what has become of the first task. Nothing was queued, even if that task will never run. Empty for
-	// other tasks, and if a node of version 0.1.0 answered.
+	// other tasks.
 	FirstState State
 }
 
@@ -309,7 +309,7 @@ func (b *batch) try(ctx context.Context, request *filapb.EnqueueBatchRequest, po
 			failure := errorOf(status.ErrorProto(refusal))
 			b.name(position, failure)
 			b.errors[position] = failure
-			if failure.retry || b.client.conn.dropTraces(ctx, failure, b.messages[position]) {
+			if failure.retry {
 				refused, retryAfter = append(refused, position), max(retryAfter, min(failure.RetryAfter, retryAfterMax))
 			}
 		}

@@ -74,9 +74,7 @@ type SnoozeError struct {
 	WholeGroup bool
 }
 
-func (e *SnoozeError) Error() string { return cmp.Or(e.Reason, snoozedWithoutReason) }
-
-const snoozedWithoutReason = "snoozed"
+func (e *SnoozeError) Error() string { return cmp.Or(e.Reason, "snoozed") }
 
 func orUnnamed(err error) error { return cmp.Or(err, errors.New("no reason given")) }
 
@@ -112,9 +110,9 @@ type Delivery struct {
 	Snoozes int
 	// Group is the group that the task was added with.
 	Group string
-	// Priority is the priority that the task was added with. It is 0 from a node older than 0.4.0.
+	// Priority is the priority that the task was added with.
 	Priority int
-	// If this attempt fails, the task becomes a dead letter. Never true with nodes older than 0.5.0.
+	// If this attempt fails, the task becomes a dead letter.
 	LastAttempt bool
 	// What SaveCheckpoint last got, in this delivery or an earlier one. Empty if there is none.
 	Checkpoint []byte

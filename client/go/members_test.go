@@ -51,7 +51,7 @@ func TestARosterNeverGoesBackToOlderVoters(t *testing.T) {
 	}{
 		{"the first answer", "ours", 0, voters{1: "a:1", 2: "b:1"}, voters{1: "a:1", 2: "b:1"}},
 		{"a change, without an address", "ours", 7, voters{2: "", 3: "c:1"}, voters{2: "b:1", 3: "c:1"}},
-		{"version 0.2.0", "ours", 0, voters{2: "b:2", 3: "c:1"}, voters{2: "b:2", 3: "c:1"}},
+		{"a node that has missed changes that cancel out", "ours", 5, voters{2: "b:2", 3: "c:1"}, voters{2: "b:2", 3: "c:1"}},
 		{"an outdated node", "ours", 6, voters{1: "a:1", 2: "b:1"}, voters{2: "b:2", 3: "c:1"}},
 		{"another cluster", "other", 9, voters{1: "x:1"}, voters{2: "b:2", 3: "c:1"}},
 	} {

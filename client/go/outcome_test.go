@@ -151,10 +151,3 @@ func TestStatusFollowsATaskToItsEnd(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
-
-func TestStatusNeedsANewNode(t *testing.T) {
-	_, err := dial(t, fila.Config{}, startNode(t)).Status(t.Context(), "mail", "1") // the fake node lacks this call
-	if !errors.Is(err, fila.ErrUpgradeNeeded) {
-		t.Errorf("got %v", err)
-	}
-}

@@ -16,9 +16,8 @@ import (
 // tests/support/policy.
 
 const (
-	shortestLease = time.Second
-	usualLease    = 30 * time.Second
-	noLimit       = time.Duration(math.MaxInt64)
+	usualLease = 30 * time.Second
+	noLimit    = time.Duration(math.MaxInt64)
 )
 
 // leaseTerm describes the leases of one dequeue.
@@ -28,12 +27,10 @@ type leaseTerm struct {
 	expiry time.Time // at the earliest
 }
 
-// termOf is for a task that the worker asked for at began, with its own lease time or 0. A node older than 0.5.0 does not
-// say how long the queue's lease is. It may be the shortest, so it is soon replaced.
+// termOf is for a task that the worker asked for at began, with its own lease time or 0.
 func termOf(own time.Duration, task *filapb.LeasedTask, began time.Time) leaseTerm {
-	known := cmp.Or(own, task.LeaseDuration.AsDuration())
-	length := cmp.Or(known, usualLease)
-	return leaseTerm{length, began.Add(cmp.Or(known, shortestLease) / 3), began.Add(length)}
+	length := cmp.Or(own, task.LeaseDuration.AsDuration())
+	return leaseTerm{length, began.Add(length / 3), began.Add(length)}
 }
 
 type nextStep string

@@ -47,7 +47,7 @@ type Queue struct {
 	Ready, Leased, Delayed, Dead     int64
 	Settings                         QueueSettings
 	DeliveriesPaused, EnqueuesPaused bool
-	// The failed tasks among the delayed, ready and leased ones. 0 until all nodes have 0.6.0.
+	// The failed tasks among the delayed, ready and leased ones.
 	Retrying int64
 }
 
@@ -84,7 +84,7 @@ func (c *Client) ConfigureQueue(ctx context.Context, queue string, change func(*
 	if err := wanted.checkCounts(); err != nil {
 		return QueueSettings{}, err
 	}
-	// With a mask, an old node refuses a setting that it does not know.
+	// With a mask, a node refuses a setting that it does not know.
 	request := &filapb.UpdateQueueRequest{Queue: queue, Settings: wanted.message(), UpdateMask: &fieldmaskpb.FieldMask{}}
 	before, after := found.Settings.message().ProtoReflect(), request.Settings.ProtoReflect()
 	for fields, i := after.Descriptor().Fields(), 0; i < fields.Len(); i++ {

@@ -32,8 +32,8 @@ func (r *roster) owns(answer *clusterStatus) bool {
 
 func (r *roster) fromVoter(answer *clusterStatus) bool { return r.owns(answer) && r.has(answer.NodeId) }
 
-// isOutdated reports whether the node has missed a change. The index alone does not show that, because version 0.2.0
-// reports none.
+// isOutdated reports whether the node has missed a change that matters. Changes can cancel out, as when a member
+// is added and then removed.
 func (r *roster) isOutdated(answer *clusterStatus) bool {
 	unknown := func(member *filapb.Member) bool { return !r.has(member.NodeId) }
 	return answer.ConfigurationIndex < r.index &&

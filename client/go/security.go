@@ -93,7 +93,7 @@ func (s *security) readAuthorities() error {
 	if s.files.ca == "" {
 		return nil
 	}
-	text, err := readSmallFile(s.files.ca)
+	text, err := readPEMFile(s.files.ca)
 	if err != nil {
 		return err
 	}
@@ -109,8 +109,8 @@ func (s *security) readPair() error {
 	if s.files.cert == "" && s.files.key == "" {
 		return nil
 	}
-	cert, certErr := readSmallFile(s.files.cert)
-	key, keyErr := readSmallFile(s.files.key)
+	cert, certErr := readPEMFile(s.files.cert)
+	key, keyErr := readPEMFile(s.files.key)
 	pair, pairErr := tls.X509KeyPair(cert, key)
 	if err := cmp.Or(certErr, keyErr, pairErr); err != nil {
 		return fmt.Errorf("client certificate %q with key %q: %w", s.files.cert, s.files.key, err)
@@ -158,15 +158,11 @@ func (t *fileToken) read() error {
 		return nil
 	}
 	t.looked = time.Now()
-	text, err := readSmallFile(t.path)
-	if err != nil {
+	text, err := readFile(t.path)
+	if err = cmp.Or(err, checkText(t.path, text)); err != nil {
 		return fmt.Errorf("fila: %w", err)
 	}
-	decoded, err := decodeText(text)
-	if err != nil {
-		return fmt.Errorf("fila: %s: %w", t.path, err)
-	}
-	token := strings.TrimSpace(decoded)
+	token := strings.TrimSpace(string(text))
 	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return fmt.Errorf("fila: %s: is not a token file: it must contain one line of visible characters", t.path)
 	}

@@ -8,9 +8,7 @@ import (
 	"time"
 
 	"fila.example/fila/filapb"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
@@ -95,22 +93,19 @@ func (c *Client) openSet(ctx context.Context, set Set) (SetStatus, error) {
 		request.AbandonAfter = durationpb.New(set.AbandonAfter)
 	}
 	response, err := c.conn.sets().OpenSet(ctx, request)
-	if err == nil {
-		c.conn.hasSets.Store(true)
-	}
-	return statusOf(response.GetSet()), setError(err)
+	return statusOf(response.GetSet()), err
 }
 
 // CloseSet lets a set finish once no member is pending. Until then it takes new members, so a member can add more.
 func (c *Client) CloseSet(ctx context.Context, name string) (SetStatus, error) {
 	response, err := c.conn.sets().CloseSet(ctx, &filapb.CloseSetRequest{Name: name})
-	return statusOf(response.GetSet()), setError(err)
+	return statusOf(response.GetSet()), err
 }
 
 // GetSet returns a set, or ErrSetNotFound. A finished one is forgotten after 10 minutes.
 func (c *Client) GetSet(ctx context.Context, name string) (SetStatus, error) {
 	response, err := c.conn.sets().GetSet(ctx, &filapb.GetSetRequest{Name: name})
-	return statusOf(response.GetSet()), setError(err)
+	return statusOf(response.GetSet()), err
 }
 
 // ListSets returns all sets that the caller may see, by name.
@@ -119,7 +114,7 @@ func (c *Client) ListSets(ctx context.Context) ([]SetStatus, error) {
 	for request := (&filapb.ListSetsRequest{PageSize: setsOfPage}); ; {
 		response, err := c.conn.sets().ListSets(ctx, request)
 		if err != nil {
-			return nil, setError(err)
+			return nil, err
 		}
 		for _, set := range response.Sets {
 			sets = append(sets, statusOf(set))
@@ -136,7 +131,7 @@ func (c *Client) DeleteSet(ctx context.Context, name string) error {
 	if errors.Is(err, ErrSetNotFound) && outcomeUnknown(err) { // an attempt whose answer was lost has deleted it
 		return nil
 	}
-	return setError(err)
+	return err
 }
 
 // WaitSet waits until a set has finished, even if members have failed. It has no time limit but that of ctx.
@@ -166,51 +161,3 @@ func (d *Delivery) FinishedSet() (set SetStatus, ok bool) {
 }
 
 func (c *conn) sets() filapb.SetServiceClient { return filapb.NewSetServiceClient(c) }
-
-// setError explains the answer of a node that has no SetService.
-func setError(err error) error {
-	if status.Code(err) != codes.Unimplemented {
-		return err
-	}
-	return &Error{Code: codes.FailedPrecondition, Reason: ErrUpgradeNeeded, Message: "the node is too old for sets; upgrade all nodes"}
-}
-
-// checkSetSupport asks about the set to which a request adds members, because an older node would add them as plain tasks.
-// A set exists only after all nodes were upgraded for good; once one was seen, the question is not needed any more.
-func (c *conn) checkSetSupport(ctx context.Context, request any, options []grpc.CallOption) error {
-	name := setNamedIn(request)
-	if name == "" || c.hasSets.Load() {
-		return nil
-	}
-	_, err := c.sets().GetSet(ctx, &filapb.GetSetRequest{Name: name}, options...)
-	var failure *Error
-	switch {
-	case !errors.As(setError(err), &failure) || failure.Code == codes.PermissionDenied: // members need no right to see it
-		c.hasSets.Store(true)
-	case failure.retry || failure.Reason == ErrUpgradeNeeded:
-		failure.OutcomeUnknown = false // this was only a question
-		return failure
-	}
-	return nil // after other errors, the request itself gets the fitting one
-}
-
-// setNamedIn returns the first set to which a request adds a member, or "".
-func setNamedIn(request any) string {
-	switch request := request.(type) {
-	case *filapb.EnqueueRequest:
-		return request.GetTask().GetSet()
-	case *filapb.EnqueueBatchRequest:
-		for _, task := range request.GetTasks() {
-			if task.GetSet() != "" {
-				return task.Set
-			}
-		}
-	case *filapb.CompleteAndEnqueueRequest:
-		for _, followUp := range request.GetFollowUps() {
-			if name := setNamedIn(followUp); name != "" {
-				return name
-			}
-		}
-	}
-	return ""
-}

@@ -1,7 +1,6 @@
 package fila
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,8 +38,9 @@ func nackFor(task attempt, err error) *filapb.NackRequest {
 	reason := reasonOf(err)
 	request := &filapb.NackRequest{Reason: reason, StackTrace: errorTrace(err, reason), Reject: errors.As(err, new(*RejectError))}
 	if !request.Reject {
+		// The delay also goes with Backoff, which a new 0.6.0 cluster can ignore until its leader has heard every node.
 		request.Delay = durationpb.New(retryDelay(err, int(task.Attempt)))
-		request.Backoff = !errors.As(err, new(*RetryAfterError)) // then the delay is only for nodes older than 0.5.0
+		request.Backoff = !errors.As(err, new(*RetryAfterError))
 	}
 	return request
 }
@@ -104,9 +104,6 @@ func (r *run) nack(ctx context.Context, task attempt, request *filapb.NackReques
 	})
 	logger := r.logger.With("task", task.TaskId, "attempt", task.Attempt, "reason", request.Reason)
 	switch {
-	case request.Snooze && errors.Is(err, ErrUpgradeNeeded):
-		logger.Warn("fila: a snooze counts as an attempt", "error", err)
-		r.nack(ctx, task, &filapb.NackRequest{Reason: cmp.Or(request.Reason, snoozedWithoutReason), Delay: request.Delay})
 	case err != nil:
 		logger.Warn("fila: a failed task stays leased until its lease expires", "error", err)
 	case response.Results[0].Dead:

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"fila.example/fila/filapb"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
@@ -43,14 +41,9 @@ var taskStates = map[filapb.TaskState]State{
 }
 
 // Status returns a task's state and result without waiting. It needs the permission `status`. A finished task is found for
-// 10 minutes, or for as long as its queue keeps it. Otherwise the error is ErrTaskNotFound or ErrQueueNotFound. With a node
-// older than 0.4.0, it is ErrUpgradeNeeded.
+// 10 minutes, or for as long as its queue keeps it. Otherwise the error is ErrTaskNotFound or ErrQueueNotFound.
 func (c *Client) Status(ctx context.Context, queue, taskID string) (TaskStatus, error) {
 	response, err := c.conn.admin().GetTaskStatus(ctx, &filapb.GetTaskStatusRequest{Queue: queue, TaskId: taskID})
-	if status.Code(err) == codes.Unimplemented {
-		err = &Error{Code: codes.FailedPrecondition, Reason: ErrUpgradeNeeded,
-			Message: "the node is too old to report a task's status; upgrade all nodes to 0.4.0"}
-	}
 	if err != nil {
 		return TaskStatus{}, err
 	}

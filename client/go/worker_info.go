@@ -8,7 +8,7 @@ import (
 )
 
 // libraryVersion is that of this package. A program's build information lacks it if the module is replaced by a folder.
-const libraryVersion = "0.6.0"
+const libraryVersion = "0.7.0"
 
 // newWorkerInfo returns what a worker says about itself.
 func newWorkerInfo() *filapb.WorkerInfo {

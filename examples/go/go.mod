@@ -5,6 +5,7 @@ go 1.24
 require fila.example/fila v0.0.0
 
 require (
+	github.com/google/uuid v1.6.0 // indirect
 	golang.org/x/net v0.34.0 // indirect
 	golang.org/x/sys v0.29.0 // indirect
 	golang.org/x/text v0.21.0 // indirect
