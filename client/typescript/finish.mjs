@@ -6,7 +6,10 @@ import {readFileSync, writeFileSync} from "node:fs";
 
 process.chdir(process.argv[2]);
 
-/** One script with this module and all that it requires. */
+/**
+ * One script with this module and all that it requires.
+ * @param {string} entry
+ */
 function linked(entry) {
   const names = new Set([entry]), modules = [];
   for (const name of names) {
@@ -23,6 +26,9 @@ function load(name) {
 load("${entry}");`];
 }
 
+const {version} = JSON.parse(readFileSync("package.json", "utf8"));
+writeFileSync("dist/node/version.js", `exports.VERSION = "${version}";\n`);
+writeFileSync("dist/web/version.js", `export const VERSION = "${version}";\n`);
 writeFileSync("dist/node/keeper_code.js", `exports.KEEPER_CODE = ${JSON.stringify(linked("./keeper_thread.js"), null, 1)}.join("");\n`);
 writeFileSync("dist/web/keeper_code.js", 'export {KEEPER_CODE} from "../node/keeper_code.js";\n');
 writeFileSync("dist/web/package.json", '{"type": "module"}\n');

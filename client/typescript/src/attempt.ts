@@ -5,11 +5,11 @@ import {checkpointOf, Checkpoints, encodeCheckpoint} from "./checkpoints.js";
 import {mistakes, Reject, ResumableTask, Retry, Snooze, Task} from "./delivery.js";
 import {Content, contentField, contentIn, decode, durationOf, encode, Format, forPeople} from "./encoding.js";
 import {Leased, Nack, NEXT_REFUSED, Outcome, Report} from "./keeper_messages.js";
-import type {Complain} from "./options.js";
 import {retryDelay} from "./policy.js";
 import {familyOf, stackOf, summaryOf} from "./reasons.js";
 import {checkedTask, messageOf, NewTask} from "./tasks.js";
 import {after, cancel, now, Timer} from "./timers.js";
+import type {Warn} from "./warnings.js";
 
 const RESULT_BYTES = 64 << 10;
 const NEXT_MOST = 1000;
@@ -23,7 +23,7 @@ export interface Surroundings {
   format: Format;
   calls: Calls;
   logger: Logger;
-  complain: Complain;
+  warnOnce: Warn;
   backoff?(attempt: number, error: unknown): number;
   report(token: string, progress: Report): void;
 }
@@ -106,10 +106,10 @@ export class Attempt implements ResumableTask {
     return (this.#checkpoints ??= new Checkpoints(this.#around.calls, this.queue, this.#leased, this.signal)).save(text);
   };
 
-  readonly progress = (done: number | bigint, total: number | bigint = 0, note = "", ...more: unknown[]): void => {
+  readonly progress = (done: number | bigint, total: number | bigint = 0, note = ""): void => {
     try {
       this.#report = {done: stepsOf(done), total: stepsOf(total), note: forPeople(String(note ?? ""), NOTE_MOST)};
-      if (more.length || [done, total].some((each) => typeof each !== "number" && Number.isNaN(Number(each)))) this.warnOfProgress();
+      if ([done, total].some((each) => typeof each !== "number" && Number.isNaN(Number(each)))) this.warnOfProgress();
     } catch {
       return this.warnOfProgress();
     }
@@ -125,7 +125,7 @@ export class Attempt implements ResumableTask {
 
   readonly addNext = (...tasks: NewTask[]): void => {
     if (this.#isOver) throw new TypeError("addNext() comes too late: the handler has ended");
-    this.#next.push(...tasks.map((task) => checkedTask(task, this.#around.complain)));
+    this.#next.push(...tasks.map(checkedTask));
   };
 
   /** Call this before the handler. */
@@ -175,9 +175,8 @@ export class Attempt implements ResumableTask {
     // Node's own functions wrap the reason of a signal, and a handler may wrap that error again.
     const stop = this.stopping && !isChosen(thrown) ? this.stoppingSignal.reason : undefined;
     const error = stop && familyOf(thrown).includes(stop) ? stop : thrown;
-    const mistake = mistakes.get(error as object);
-    if (mistake) this.#around.complain(mistake);
     const chosen = isChosen(error);
+    if (chosen && mistakes.has(error)) this.#around.warnOnce(error.name, `fila: ${mistakes.get(error)} (logged only once)`);
     const reason = forPeople(chosen && error.message ? String(error.message) : summaryOf(error), REASON_MOST);
     if (error instanceof Snooze) {
       const {delay} = this.delayOf(() => error.delay, this.attempt + this.snoozes);
@@ -196,7 +195,7 @@ export class Attempt implements ResumableTask {
 
   /** A wrong report must not fail the work. */
   private warnOfProgress(): void {
-    this.#around.complain("task.progress() takes two numbers and a note, and leaves out anything else");
+    this.#around.warnOnce("progress", "fila: task.progress() takes two numbers and a note (logged only once)");
   }
 
   private resultOf(value: unknown): Record<string, string> {
@@ -221,6 +220,7 @@ export class Attempt implements ResumableTask {
       this.#around.logger.warn(`fila: the worker's backoff has failed: ${summaryOf(error)}`);
     }
     if (typeof delay === "number" && !Number.isNaN(delay)) return {delay: durationOf("delay", Math.max(0, Math.min(delay, DELAY_MOST)))};
+    // A delay also goes with `backoff`, which a new 0.6.0 cluster can ignore until its leader has heard every node.
     return {delay: durationOf("delay", retryDelay(tries)), backoff: true};
   }
 }

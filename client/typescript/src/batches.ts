@@ -16,7 +16,7 @@ const BATCH_CHARACTERS = 256 << 10;  // so that a call crosses a slow link in ti
 const TASK_CHARACTERS = 160;  // beside its values
 const REFUSED_PAUSE = 200;
 const LATE_TIMEOUT = 1000;  // for tasks whose time has passed while the event loop was blocked
-// One task can be the reason why a whole request gets these, for example from a proxy or an older node.
+// One task can be the reason why a whole request gets these, for example from a proxy.
 const CAUSED_BY_A_TASK: Code[] = ["INVALID_ARGUMENT", "PERMISSION_DENIED", "FAILED_PRECONDITION", "RESOURCE_EXHAUSTED"];
 
 type Outcome = Receipt | Error;

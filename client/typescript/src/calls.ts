@@ -50,15 +50,12 @@ export class Calls {
   constructor(readonly cluster: Cluster, private readonly transport: Transport, readonly timeout: number, readonly logger: Logger,
               private readonly habits: {patient?: boolean; warnOnce?: Warn} = {}) {}
 
-  /** For the warnings of nodes. A keeper passes them on to its client. */
+  /** For the warnings of nodes, and a handler's harmless mistakes. A keeper passes them on to its client. */
   readonly warnOnce: Warn = (reason, text) => {
     if (this.warnedOf.has(reason)) return;
     this.warnedOf.add(reason);
     this.logger.warn(text);
   };
-
-  /** For the program's mistakes that don't stop a call. */
-  readonly complain = (problem: string): void => this.warnOnce(problem, `fila: ${problem} (logged only once)`);
 
   /** `path` follows /v1/. Throws a FilaError. */
   call<Response>(method: string, path: string, request?: object, options: CallOptions = {}): Promise<Response> {

@@ -56,9 +56,6 @@ export class Checkpoints {
         return;
       } catch (caught) {
         const error = caught as FilaError;
-        if (error.code === "INVALID_ARGUMENT" && error.message.includes("checkpoint_")) {  // the node does not know the field
-          throw new FilaError("Checkpoints need version 0.6.0 on all nodes", "FAILED_PRECONDITION", {reason: "UPGRADE_NEEDED"});
-        }
         if (!error.temporary || this.over.aborted) throw error;
       }
     }

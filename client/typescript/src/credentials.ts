@@ -43,15 +43,28 @@ export class Credentials {
 
   private read(): void {
     const {tlsCa, tlsCert, tlsKey, token, tokenFile} = this.files;
-    const [ca, cert, key, secret] = [tlsCa, tlsCert, tlsKey, tokenFile].map((path) => path ? readFileSync(path, "utf8") : undefined);
+    const [ca, cert, key] = [tlsCa, tlsCert, tlsKey].map((path) => path ? readPem(path) : undefined);
+    const secret = tokenFile ? textOf(tokenFile, readFileSync(tokenFile)) : undefined;
     if (secret?.trim() === "") throw new TypeError(`${tokenFile} is empty`);
     this.token = checkedToken(token ?? secret ?? "");
-    const texts = JSON.stringify([ca, cert, key]);
+    const texts = JSON.stringify([ca, cert, key].map((bytes) => bytes?.toString("latin1")));
     if (texts === this.texts || !(tlsCa || tlsCert)) return;
-    if ([ca, cert, key].some((text) => text !== undefined && !text.includes("-----BEGIN"))) {
-      throw new TypeError(`one of these is not a PEM file: ${[tlsCa, tlsCert, tlsKey].filter(Boolean).join(", ")}`);
-    }
     this.context = createSecureContext({ca, cert, key});
-    [this.texts, this.certificate] = [texts, cert ?? ""];
+    [this.texts, this.certificate] = [texts, cert?.toString("latin1") ?? ""];
   }
+}
+
+/** Any bytes can stand around the blocks. Drops a byte-order mark. */
+function readPem(path: string): Buffer {
+  const bytes = readFileSync(path);
+  if (bytes.includes("-----BEGIN")) return bytes.subarray(bytes.indexOf("\ufeff") === 0 ? 3 : 0);
+  textOf(path, bytes);  // throws if the encoding is the cause
+  throw new TypeError(`${path} is not a PEM file`);
+}
+
+/** Drops a byte-order mark. UTF-16 without one is valid UTF-8, but has zeros. */
+function textOf(path: string, bytes: Buffer): string {
+  const text = new TextDecoder().decode(bytes);
+  if (text.includes("\ufffd") || text.includes("\0")) throw new TypeError(`${path} is not UTF-8 text, but perhaps UTF-16 or binary; save it as UTF-8`);
+  return text;
 }

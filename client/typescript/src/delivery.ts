@@ -2,12 +2,12 @@
 
 import type {Content} from "./encoding.js";
 import {shareAmongCopies} from "./errors.js";
-import {checked, CHECKED_LATER, checkedArguments, FLAG, isPlain, Rule, tagOf} from "./options.js";
+import {checked, CHECKED_LATER, FLAG, isPlain, Rule, tagOf} from "./options.js";
 import type {NewTask} from "./tasks.js";
 
 const TIMESTAMP_LEAST = 1e12;
 
-/** @internal What was wrong with the arguments of a Retry, Snooze or Reject. The worker that gets it has the logger. */
+/** @internal What was wrong with the arguments of a Retry, Snooze or Reject, for the worker to log. */
 export const mistakes = new WeakMap<object, string>();
 
 /** A task that a worker has. Its lease is extended for as long as the handler runs. */
@@ -22,7 +22,7 @@ export interface Task<Data = unknown> {
   readonly headers: Readonly<Record<string, string>>;
   /** 1 for the first delivery, and one more for each later one. A snoozed one does not count. */
   readonly attempt: number;
-  /** If this attempt fails, the task becomes a dead letter. Never true with nodes older than 0.5.0. */
+  /** If this attempt fails, the task becomes a dead letter. */
   readonly lastAttempt?: boolean;
   /** How often it was snoozed. */
   readonly snoozes: number;
@@ -53,7 +53,7 @@ export interface ResumableTask<Data = unknown> extends Task<Data> {
   /**
    * Saves where the next delivery should go on: anything JSON, up to 4 KiB; undefined removes it. Resolves when a majority of
    * the nodes has it; while none answers, it tries for as long as the lease lasts. A wrong value throws at once. It
-   * rejects with the reason LEASE_LOST, or with UPGRADE_NEEDED while a node is older than 0.6.0.
+   * rejects with the reason LEASE_LOST.
    */
   saveCheckpoint(value: unknown): Promise<void>;
   /** The worker has begun to stop. The handler can finish, or hand the task back with `throw new Snooze(0)`, which uses no attempt. */
@@ -76,7 +76,7 @@ export class Retry extends Error {
 
   constructor(readonly delay: number, reason = "", options?: {cause?: unknown}) {
     super(reason, withCause(options));
-    check(this, [...arguments], 3);
+    noteMistake(this, options, {}, delay, reason);
   }
 }
 
@@ -88,9 +88,9 @@ export class Snooze extends Error {
 
   constructor(readonly delay: number, reason = "", options?: {wholeGroup?: boolean; cause?: unknown}) {
     super(reason, withCause(options));
-    check(this, [...arguments], 3, {wholeGroup: FLAG});
+    noteMistake(this, options, {wholeGroup: FLAG}, delay, reason);
     if (delay > TIMESTAMP_LEAST && delay < Infinity) throw new RangeError("Snooze takes milliseconds from now, not a timestamp");
-    this.wholeGroup = options?.wholeGroup ?? false;
+    this.wholeGroup = Boolean(options?.wholeGroup);
   }
 }
 
@@ -100,7 +100,7 @@ export class Reject extends Error {
 
   constructor(reason?: string, options?: {cause?: unknown}) {
     super(reason, withCause(options));
-    check(this, [...arguments], 2);
+    noteMistake(this, options, {});
   }
 }
 
@@ -111,10 +111,12 @@ function withCause(options?: {cause?: unknown}): {cause?: unknown} | undefined {
   return tagOf(options) === "Error" || options instanceof Error ? {cause: options} : options;
 }
 
-/** The options are the last of `most` arguments. A delay that is no number means the queue's backoff. */
-function check(error: Error, given: unknown[], most: number, rules: Record<string, Rule> = {}): void {
-  const note = (problem: string) => mistakes.set(error, problem), [delay, reason] = error instanceof Reject ? [] : given;
-  checkedArguments(error.name, given, most, note);
-  checked(error.name, withCause(given[most - 1] as object), {...rules, cause: CHECKED_LATER}, note);
-  if (typeof (delay ?? 0) !== "number" || isPlain(reason)) note(`${error.name} takes a number of milliseconds, a reason, and then options`);
+/** Never throws, because the handler would then fail in place of its verdict. A delay that is no number means the queue's backoff. */
+function noteMistake(verdict: Error, options: object | undefined, rules: Record<string, Rule>, delay?: unknown, reason?: unknown): void {
+  try {
+    checked<object>(verdict.name, withCause(options), {...rules, cause: CHECKED_LATER});
+  } catch (error) {
+    mistakes.set(verdict, (error as Error).message);
+  }
+  if (typeof (delay ?? 0) !== "number" || isPlain(reason)) mistakes.set(verdict, `${verdict.name} takes a number of milliseconds, a reason, and then options`);
 }

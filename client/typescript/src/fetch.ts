@@ -17,9 +17,9 @@ export interface ClientOptions extends ProducerOptions {
 /** Adds tasks and reads their results. It uses only the addresses that you give, and does nothing between calls. */
 export class Client extends Producer {
   constructor(...given: [options: ClientOptions]) {
-    const [options, problems] = clientOptions<ClientOptions>(given, {...PRODUCER_OPTIONS, fetch: FUNCTION});
+    const options = clientOptions<ClientOptions>(given, {...PRODUCER_OPTIONS, fetch: FUNCTION});
     const urls = urlsOf(options.servers ?? [], false);
-    super(urls, transportOf(options.fetch, checkedToken(options.token ?? "")), {discover: false, lasting: false}, options, problems);
+    super(urls, transportOf(options.fetch, checkedToken(options.token ?? "")), {discover: false, lasting: false}, options);
   }
 }
 

@@ -44,10 +44,10 @@ export class Client extends Producer {
   isClosed = false;
 
   constructor(...given: [options?: ClientOptions]) {
-    const [options, problems] = clientOptions<ClientOptions>(given, CLIENT_OPTIONS);
-    if (options.token !== undefined && options.tokenFile) problems.push("a client with both token and tokenFile sends token");
+    const options = clientOptions<ClientOptions>(given, CLIENT_OPTIONS);
+    if (options.token !== undefined && options.tokenFile) throw new TypeError("token can't be used together with tokenFile");
     const connection = connectionOf(options);
-    super(connection.urls, new NodeTransport(connection.files), {discover: connection.discover, lasting: true}, options, problems);
+    super(connection.urls, new NodeTransport(connection.files), {discover: connection.discover, lasting: true}, options);
     this.connection = connection;
   }
 
@@ -62,7 +62,7 @@ export class Client extends Producer {
     return super.close();
   }
 }
-limitArguments(Client.prototype, {queue: 2, close: 0}, (client) => client.calls);
+limitArguments(Client.prototype, {queue: 2, close: 0});
 
 export class Queue<Data = unknown, Result = unknown> extends PlainQueue<Data, Result> {
   /** Starts a worker, which runs until it is stopped. The handler's return value is the task's result. */
@@ -74,7 +74,7 @@ export class Queue<Data = unknown, Result = unknown> extends PlainQueue<Data, Re
     return new Worker(client, this, handler as ResumableHandler<unknown, unknown>, options);
   }
 }
-limitArguments(Queue.prototype, {work: 2}, (queue) => queue["client"].calls);
+limitArguments(Queue.prototype, {work: 2});
 
 function connectionOf(options: ClientOptions): Connection {
   const env = process.env;

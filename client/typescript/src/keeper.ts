@@ -12,7 +12,7 @@ import {FilaError} from "./errors.js";
 import {newId} from "./ids.js";
 import {Batch, claim, isClaimed, KeeperSettings, Leased, Outcome, Report, sharedCells, sharedNow, Take, ToKeeper, ToWorker} from "./keeper_messages.js";
 import {patienceOf, waitMost} from "./policy.js";
-import {CALL_LEASES, Lease, referenceTo, Settler, withoutUnknownField} from "./settler.js";
+import {CALL_LEASES, Lease, referenceTo, Settler} from "./settler.js";
 import {now, sleep} from "./timers.js";
 import {LIBRARY, Transport} from "./transport.js";
 
@@ -20,8 +20,6 @@ const WAIT = 10_000;  // at an empty queue
 const HOST_BYTES = 117;  // with the pid, a worker's id has at most 128
 const TICK = 100;
 const REPORT_INTERVAL = 1000;
-// A node older than 0.5.0 does not say how long the queue's lease is. It may be the shortest, so it is soon replaced.
-const SHORTEST_LEASE = 1000, USUAL_LEASE = 30_000;
 
 export class Keeper {
   private readonly calls: Calls;
@@ -33,7 +31,7 @@ export class Keeper {
   private readonly stopping = new AbortController();
   private readonly identity: object;
   private readonly timer = setInterval(() => this.tick(), TICK);
-  private lease = USUAL_LEASE;  // the worker's own, or that of the last delivery
+  private lease = 0;  // the worker's own, or that of the last delivery
   private isExtending = false;
   private reportedAt = -Infinity;
 
@@ -121,7 +119,6 @@ export class Keeper {
         // Those of a lost answer may have little time left, so the next tick extends them.
         return this.hold(tasks, isDoubtful ? began : now());
       } catch (error) {
-        if (withoutUnknownField(request, error as FilaError)) continue;
         if (signal.aborted || !(error as FilaError).temporary) throw error;
         this.calls.logger.warn(`fila: no tasks from queue ${this.settings.queue}: ${(error as Error).message}`);
         await sleep(TICK, signal);
@@ -130,9 +127,8 @@ export class Keeper {
   }
 
   private hold(tasks: Leased[], leasedAt: number): Batch {
-    const known = this.settings.lease ?? millisecondsIn(tasks[0]?.lease_duration), claims = sharedCells(tasks.length);
-    if (tasks.length) this.lease = known || USUAL_LEASE;
-    const due = leasedAt + (known || SHORTEST_LEASE) / 3, until = now() + this.lease;
+    if (tasks.length) this.lease = this.settings.lease ?? millisecondsIn(tasks[0].lease_duration);
+    const due = leasedAt + this.lease / 3, until = now() + this.lease, claims = sharedCells(tasks.length);
     const beginBy = now() + waitMost(patienceOf(tasks), this.settings.prefetch);
     tasks.forEach(({task_id: id, lease_token: token}, index) => this.leases.set(token, {id, token, claims, index, beginBy, due, until, isSettling: false}));
     return {tasks, claims, at: sharedNow()};

@@ -18,7 +18,7 @@ export interface KeeperSettings extends Connection {
   stuck: number;
 }
 
-/** A LeasedTask of the API. Nodes of older releases lack some fields. */
+/** A LeasedTask of the API. */
 export interface Leased {
   task_id: string;
   lease_token: string;
@@ -36,7 +36,7 @@ export interface Leased {
   priority?: number;
   no_reserve?: boolean;
   last_attempt?: boolean;
-  lease_duration?: string;
+  lease_duration: string;
   checkpoint?: string;
   checkpoint_text?: string;
 }

@@ -39,7 +39,7 @@ export function tasksWanted(slots: number, inHand: number, reserve: number): Wan
   return {count, prefetch: Math.max(count - free, 0)};
 }
 
-/** The backoff of a queue without retry settings, for nodes older than 0.5.0. */
+/** The backoff of a queue without retry settings. */
 export const retryDelay = (attempt: number): number => Math.min(100 * 2 ** (attempt - 1), 420_000) * (1 + Math.random() / 4);
 
 /** What becomes of a task that is done, if the call that adds its follow-up tasks fails. */

@@ -5,7 +5,7 @@ import {Calls, Logger} from "./calls.js";
 import {Cluster} from "./cluster.js";
 import {BatchError} from "./errors.js";
 import {aroundEnqueue, Hook} from "./hooks.js";
-import {checked, checkedArguments, FLAG, limitArguments, Rule, tagOf, TEXT, tolerated} from "./options.js";
+import {checked, checkedArguments, FLAG, limitArguments, Rule, tagOf, TEXT} from "./options.js";
 import {Queue, QueueOptions} from "./queue.js";
 import {Schedules} from "./schedules.js";
 import {Sets} from "./sets.js";
@@ -39,13 +39,11 @@ export class Producer {
   private readonly batches: Batches;
 
   /** @internal */
-  constructor(urls: string[], transport: Transport, habits: {discover: boolean; lasting: boolean}, options: ProducerOptions, problems: string[]) {
+  constructor(urls: string[], transport: Transport, habits: {discover: boolean; lasting: boolean}, options: ProducerOptions) {
     const {timeout = 30_000, hooks = [], logger = console} = options;
+    this.hooks = [...hooks];
+    if (!(this.hooks as []).every(isHook)) throw new TypeError("a hook must be an object with the method aroundEnqueue, aroundHandler or both");
     this.calls = new Calls(new Cluster(urls, transport, habits), transport, timeout, harmless(logger));
-    const given = [...hooks];
-    this.hooks = given.filter(Boolean);
-    if (!(given as []).every(isHook)) this.calls.complain("a hook must be an object with aroundEnqueue or aroundHandler; anything else is ignored");
-    for (const problem of problems) this.calls.complain(problem);
     this.batches = new Batches(this.calls);
     this.sets = new Sets(this.calls, this.hooks);
     this.schedules = new Schedules(this.calls);
@@ -58,7 +56,7 @@ export class Producer {
 
   /** As Queue.enqueue, for a task from Queue.task(). */
   async enqueue(task: NewTask): Promise<Receipt> {
-    task = checkedTask(task, this.calls.complain);
+    task = checkedTask(task);
     const add = () => this.batches.add(task);
     return this.calls.track(this.hooks.length ? aroundEnqueue(this.hooks, this.calls.logger, [task], add) : add());
   }
@@ -68,8 +66,8 @@ export class Producer {
    * BatchError. With `atomic`, it adds all or none, up to 1,000, and throws the error of one that is refused.
    */
   async enqueueMany(tasks: Iterable<NewTask>, options?: {atomic?: boolean}): Promise<Receipt[]> {
-    const {complain} = this.calls, {atomic} = checked("client.enqueueMany", options, {atomic: FLAG}, complain);
-    const all = listOf(tasks, (task) => checkedTask(task, complain));
+    const {atomic} = checked("client.enqueueMany", options, {atomic: FLAG});
+    const all = listOf(tasks, checkedTask);
     return this.calls.track(aroundEnqueue(this.hooks, this.calls.logger, all, async () => {
       if (atomic) return this.batches.addAtomically(all);
       const outcomes = await this.batches.addMany(all);
@@ -86,7 +84,7 @@ export class Producer {
    * close() waits for a dequeue to end.
    */
   async call<Response = Record<string, unknown>>(method: string, path: string, request?: object): Promise<Response> {
-    if (/^(GET|DELETE)$/i.test(method) && Object.keys(request ?? {}).length) this.calls.complain(`${method} takes its fields in the path, after a "?"`);
+    if (/^(GET|DELETE)$/i.test(method) && Object.keys(request ?? {}).length) throw new TypeError(`${method} takes its fields in the path, after a "?"`);
     return this.calls.call(method, path.replace(/^\/?(v1\/)?/, ""), request);
   }
 
@@ -96,11 +94,11 @@ export class Producer {
     this.calls.cluster.close();
   }
 }
-limitArguments(Producer.prototype, {queue: 2, enqueue: 1, enqueueMany: 2, call: 3, close: 0}, (client) => client.calls);
+limitArguments(Producer.prototype, {queue: 2, enqueue: 1, enqueueMany: 2, call: 3, close: 0});
 
 /** A logger that fails, at once or later, must not fail the work. */
 function harmless(logger: Logger): Logger {
-  const write = async (level: keyof Logger, message: string) => (logger[level] ?? logger.warn ?? console.warn).call(logger, message);
+  const write = async (level: keyof Logger, message: string) => (logger[level] ?? logger.warn).call(logger, message);
   const at = (level: keyof Logger) => (message: string) => void write(level, message).catch(() => undefined);
   return {warn: at("warn"), error: at("error")};
 }
@@ -119,13 +117,12 @@ export const PRODUCER_OPTIONS: Record<keyof ProducerOptions, Rule> = {
   token: TEXT,
   timeout: [(value) => typeof value === "number" && value > 0, "a number of milliseconds, above 0"],
   hooks: [(value) => Symbol.iterator in Object(value), "a list of objects with aroundEnqueue or aroundHandler"],
-  logger: tolerated([(value) => typeof Object(value).warn === "function", "an object with warn and error, such as console"]),
+  logger: [(value) => typeof Object(value).warn === "function", "an object with warn and error, such as console"],
 };
 
-/** @internal Checks the arguments of a client. The problems wait until it has its logger. */
-export function clientOptions<Options extends object>(given: unknown[], rules: Record<keyof Options, Rule>): [Options, string[]] {
-  const problems: string[] = [], note = (problem: string) => problems.push(problem);
-  const [options] = checkedArguments("Client", given, 1, note);
+/** @internal */
+export function clientOptions<Options extends object>(given: unknown[], rules: Record<keyof Options, Rule>): Options {
+  const [options] = checkedArguments("Client", given, 1) as Options[];
   if (options && typeof options !== "object") throw new TypeError('a client takes its options as an object, such as {servers: "10.0.0.1:8080"}');
-  return [checked("a client", options as Options, rules, note, "refuse"), problems];
+  return checked("a client", options, rules);
 }

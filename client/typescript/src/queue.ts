@@ -54,7 +54,7 @@ export interface QueueStats {
   leased: number;
   delayed: number;
   dead: number;
-  /** The failed tasks among the delayed, ready and leased ones. Absent until all nodes have 0.6.0. */
+  /** The failed tasks among the delayed, ready and leased ones. Absent until the cluster has counted them. */
   retrying?: number;
   settings: QueueSettings;
 }
@@ -95,7 +95,7 @@ export class Queue<Data = unknown, Result = unknown> {
 
   /** @internal */
   constructor(protected readonly client: Owner, name: string, options?: QueueOptions) {
-    const {format = "json"} = checked("a queue", options, {format: oneOf("json", "text", "bytes")}, client.calls.complain);
+    const {format = "json"} = checked("a queue", options, {format: oneOf("json", "text", "bytes")});
     [this.name, this.format, this.path] = [nameOf("queue", name), format, `queues/${name}`];
   }
 
@@ -117,9 +117,8 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   private prepare(data: Data, options?: TaskOptions): NewTask {
-    const {complain} = this.client.calls;
-    if (prepared.has(Object(data))) complain("a queue takes payloads; give tasks from queue.task() to client.enqueue or client.enqueueMany");
-    return {queue: this.name, payload: encode(data, this.format), options: copyOf(options, complain)};
+    if (prepared.has(Object(data))) throw new TypeError("a queue takes payloads; give tasks from queue.task() to client.enqueue or client.enqueueMany");
+    return {queue: this.name, payload: encode(data, this.format), options: copyOf(options)};
   }
 
   /** Waits until the task has ended, and returns its handler's result. Throws TaskFailed, ResultLost or NotDone. */
@@ -191,7 +190,7 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   private async change(changes: object): Promise<QueueSettings> {
-    const calls = this.client.calls, {body, mask} = updateOf(changes, calls.complain);
+    const calls = this.client.calls, {body, mask} = updateOf(changes);
     const update = () => mask ? calls.call<StatsMessage>("PATCH", `${this.path}?update_mask=${mask}`, body) : calls.call<StatsMessage>("GET", this.path);
     const found = await unlessUnknown(update());
     if (found) return settingsIn(found.settings);
@@ -217,8 +216,7 @@ export class Queue<Data = unknown, Result = unknown> {
     }
   }
 }
-limitArguments(Queue.prototype, {enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1},
-  (queue) => queue["client"].calls);
+limitArguments(Queue.prototype, {enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1});
 
 async function unlessUnknown<Value>(call: Promise<Value>): Promise<Value | undefined> {
   try {

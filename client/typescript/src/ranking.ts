@@ -1,6 +1,6 @@
 // Which node to believe when the given addresses disagree (docs/internals/client-failover.md). Pure.
 
-/** The parts of a GetClusterStatusResponse that matter here. Nodes of older releases lack some. */
+/** The parts of a GetClusterStatusResponse that matter here. */
 export interface NodeStatus {
   cluster_id: string;
   node_id: number;

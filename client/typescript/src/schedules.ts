@@ -3,7 +3,7 @@
 import {Calls, listAll, remove} from "./calls.js";
 import {dateIn, durationOf, millisecondsIn, nameOf, wordIn} from "./encoding.js";
 import {newId} from "./ids.js";
-import {checked, limitArguments, oneOf, TEXT, TIME, tolerated} from "./options.js";
+import {checked, limitArguments, oneOf, TEXT, TIME} from "./options.js";
 import {checkedTask, messageOf, NewTask} from "./tasks.js";
 
 /** It needs either `cron` or `every`. */
@@ -53,11 +53,10 @@ export class Schedules {
   /** Replaces a schedule with this name, so a program can call it at each start. Returns the next tick, unless it is paused. */
   async set(name: string, task: NewTask, options: ScheduleOptions): Promise<Date | undefined> {
     const {cron, every, timeZone, missed = "latest", overlap = "allow"} = checked("a schedule", options,
-      {cron: TEXT, every: TIME, timeZone: TEXT, missed: tolerated(oneOf("skip", "latest", "all")), overlap: tolerated(oneOf("allow", "skip"))},
-      this.calls.complain, "refuse");
+      {cron: TEXT, every: TIME, timeZone: TEXT, missed: oneOf("skip", "latest", "all"), overlap: oneOf("allow", "skip")});
     if ((cron === undefined) === (every === undefined)) throw new TypeError("a schedule needs either cron or every");
     const answer = await this.calls.call<{next_time?: string}>("POST", "schedules?replace=true", {
-      name: nameOf("schedule", name), queue: checkedTask(task, this.calls.complain).queue, task: messageOf(task), cron, time_zone: timeZone,
+      name: nameOf("schedule", name), queue: checkedTask(task).queue, task: messageOf(task), cron, time_zone: timeZone,
       every: every === undefined ? undefined : durationOf("every", every),
       missed: `MISSED_TICKS_${missed.toUpperCase()}`, overlap: `OVERLAP_${overlap.toUpperCase()}`,
     });
@@ -99,4 +98,4 @@ export class Schedules {
     return remove(this.calls, `schedules/${nameOf("schedule", name)}`);
   }
 }
-limitArguments(Schedules.prototype, {set: 3, list: 0, pause: 1, resume: 1, run: 1, delete: 1}, (schedules) => schedules["calls"]);
+limitArguments(Schedules.prototype, {set: 3, list: 0, pause: 1, resume: 1, run: 1, delete: 1});

@@ -38,8 +38,8 @@ export class Sets {
 
   /** Tasks join it with the option `set`. If the follow-up has that option too, this set is inside that one. A repeat has no effect. */
   async open(name: string, followUp: NewTask, options?: SetOptions): Promise<TaskSet> {
-    const {abandonAfter, countRedriven} = checked("a set", options, {abandonAfter: TIME, countRedriven: FLAG}, this.calls.complain);
-    const task = checkedTask(followUp, this.calls.complain);
+    const {abandonAfter, countRedriven} = checked("a set", options, {abandonAfter: TIME, countRedriven: FLAG});
+    const task = checkedTask(followUp);
     return this.calls.track(aroundEnqueue(this.hooks, this.calls.logger, [task], () => this.ask("POST", "sets", {
       name: nameOf("set", name), queue: task.queue, task: messageOf(task), count_redriven: countRedriven,
       abandon_after: abandonAfter === undefined ? undefined : durationOf("abandonAfter", abandonAfter),
@@ -81,7 +81,7 @@ export class Sets {
     return setIn((await this.calls.call<{set: SetMessage}>(method, path, request, options)).set);
   }
 }
-limitArguments(Sets.prototype, {open: 3, close: 1, get: 1, list: 0, delete: 1, wait: 2}, (sets) => sets["calls"]);
+limitArguments(Sets.prototype, {open: 3, close: 1, get: 1, list: 0, delete: 1, wait: 2});
 
 function setIn(set: SetMessage): TaskSet {
   return {

@@ -1,7 +1,7 @@
 // A queue's settings. docs/reference/api.md explains each.
 
 import {countOf, durationOf, exact, millisecondsIn} from "./encoding.js";
-import {checked, CHECKED_LATER, Complain, valuesOf} from "./options.js";
+import {checked, CHECKED_LATER, valuesOf} from "./options.js";
 
 /** Limits deliveries. */
 export interface Rate {
@@ -43,7 +43,7 @@ export interface QueueSettings {
 }
 
 interface Kind {
-  write(name: string, value: never, complain: Complain): unknown;
+  write(name: string, value: never): unknown;
   read(value: never): unknown;
 }
 
@@ -55,8 +55,8 @@ function flagOf(name: string, value: unknown): boolean {
 const TIME: Kind = {write: durationOf, read: millisecondsIn};
 const COUNT: Kind = {write: (name, value) => countOf(name, value), read: (value) => exact(String(value ?? 0))};
 const RATE: Kind = {
-  write(name, rate: Rate, complain) {
-    checked(name, rate, {perSecond: CHECKED_LATER, burst: CHECKED_LATER}, complain);
+  write(name, rate: Rate) {
+    checked(name, rate, {perSecond: CHECKED_LATER, burst: CHECKED_LATER});
     if (!Number.isFinite(rate.perSecond)) throw new TypeError(`${name} must look like {perSecond: 10}`);
     return {per_second: rate.perSecond, burst: countOf(`${name}.burst`, rate.burst ?? 0)};
   },
@@ -78,12 +78,12 @@ const apiNameOf = (name: string): string => name === "dropExpired" ? "expiredTas
 const fieldOf = (name: string): string => apiNameOf(name).replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 
 /** @internal The body and the mask of an update. A null is left out of the body, which restores the default. */
-export function updateOf(changes: object, complain: Complain): {body: Record<string, unknown>; mask: string} {
-  const all = {...changes, ...valuesOf("configure", changes, Object.keys(KINDS), complain)};
+export function updateOf(changes: object): {body: Record<string, unknown>; mask: string} {
+  const all = {...changes, ...valuesOf("configure", changes, Object.keys(KINDS))};
   const given = Object.entries(all).filter(([, value]) => value !== undefined), body: Record<string, unknown> = {};
   for (const [name, value] of given) {
     if (!Object.hasOwn(KINDS, name)) throw new TypeError(`a queue has no setting ${name}; it has ${Object.keys(KINDS).join(", ")}`);
-    if (value !== null) body[fieldOf(name)] = KINDS[name as keyof QueueSettings].write(name, value as never, complain);
+    if (value !== null) body[fieldOf(name)] = KINDS[name as keyof QueueSettings].write(name, value as never);
   }
   return {body, mask: given.map(([name]) => apiNameOf(name)).join(",")};
 }

@@ -4,7 +4,7 @@ import {setMaxListeners} from "node:events";
 
 import {Calls} from "./calls.js";
 import {durationOf, forPeople} from "./encoding.js";
-import {FilaError, hasReason} from "./errors.js";
+import {FilaError} from "./errors.js";
 import {Nack, NEXT_REFUSED, Outcome, Report, Ticket} from "./keeper_messages.js";
 import {afterRefusal, TIDY_UP} from "./policy.js";
 import {after, cancel} from "./timers.js";
@@ -16,7 +16,6 @@ const OTHER_CALLS = 16;  // each takes a connection
 const UNSETTLED_MOST = 5000;
 const CALL_TIMEOUT = 5000;
 const REFUSED_DELAY = 10_000;
-const NEWER_FIELDS = ["stack_trace", "backoff", "prefetch"];
 
 export interface Lease extends Ticket {
   id: string;
@@ -37,12 +36,6 @@ type Done = Extract<Outcome, {kind: "done"}>;
 
 export function referenceTo(lease: Lease, progress?: Report): object {
   return {task_id: lease.id, lease_token: lease.token, progress};
-}
-
-/** Older nodes refuse fields that they don't know. Takes such a field out of the request, and returns whether there was one. */
-export function withoutUnknownField(request: object, error: FilaError): boolean {
-  const field = NEWER_FIELDS.find((name) => error.code === "INVALID_ARGUMENT" && Reflect.get(request, name) && error.message.includes(name));
-  return field !== undefined && Reflect.deleteProperty(request, field);
 }
 
 export class Settler {
@@ -190,12 +183,9 @@ export class Settler {
       } catch (error) {
         if (this.givenUp.signal.aborted) return [];
         const {message, temporary} = error as FilaError;
-        if (temporary || withoutUnknownField(request, error as FilaError)) continue;
-        if (request.snooze && hasReason(error, "UPGRADE_NEEDED")) request.snooze = request.whole_group = undefined;
-        else {
-          this.calls.logger.error(`fila: ${leases.length} tasks of queue ${this.queue} stay leased: ${message}`);
-          break;
-        }
+        if (temporary) continue;
+        this.calls.logger.error(`fila: ${leases.length} tasks of queue ${this.queue} stay leased: ${message}`);
+        break;
       }
     }
     this.ended(leases, results);

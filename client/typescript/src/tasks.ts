@@ -2,7 +2,7 @@
 
 import {Content, contentField, countOf, durationOf, exactText} from "./encoding.js";
 import {invalid} from "./errors.js";
-import {Complain, tagOf, unknownOption, valuesOf} from "./options.js";
+import {tagOf, unknownOption, valuesOf} from "./options.js";
 
 /** An id, a group or a key. */
 export type Label = string | number | bigint;
@@ -92,13 +92,13 @@ const FIELDS: Record<keyof TaskOptions, [string, (name: string, value: never) =>
 const NAMES = Object.keys(FIELDS);
 
 /** @internal Hooks can still change them, so messageOf checks their names and values. */
-export function copyOf(given: TaskOptions | undefined, complain: Complain): NewTask["options"] {
-  const options = given ? valuesOf("a task", given, NAMES, complain) : {};
+export function copyOf(given: TaskOptions | undefined): NewTask["options"] {
+  const options = valuesOf("a task", given, NAMES);
   for (const name in options) if (typeof options[name] === "function" && !Object.hasOwn(Object(given), name)) delete options[name];
-  if (options.headers && Symbol.iterator in Object(options.headers)) throw new TypeError("headers must be a plain object");
-  if (options.headers && tagOf(options.headers) !== "Object") complain("headers must be a plain object");
+  const {headers} = options;
+  if (headers && (tagOf(headers) !== "Object" || Symbol.iterator in Object(headers))) throw new TypeError("headers must be a plain object");
   if (options.at && tagOf(options.at) === "Date") options.at = new Date(Number(options.at));
-  return Object.assign(options, {headers: {...options.headers as object}});
+  return Object.assign(options, {headers: {...headers as object}});
 }
 
 /** @internal Array.from would take a string apart, and find nothing in a promise or a single item. */
@@ -121,10 +121,10 @@ export function messageOf(task: NewTask): Message {
 }
 
 /** @internal Returns a copy, so that the caller and the hooks don't see each other's later changes. */
-export function checkedTask(task: NewTask, complain: Complain): NewTask {
+export function checkedTask(task: NewTask): NewTask {
   if (typeof task?.queue !== "string" || !task.options) throw new TypeError("a task must come from queue.task()");
   const stray = Object.keys(task).find((name) => name !== "queue" && name !== "payload" && name !== "options");
-  if (stray) complain(`the field ${stray} of a task is ignored; give its options to queue.task()`);
+  if (stray) throw new TypeError(`a task has no field ${stray}; give its options to queue.task()`);
   const {queue, payload, options} = task;
-  return {...task, queue, payload: ArrayBuffer.isView(payload) ? new Uint8Array(payload) : payload, options: copyOf(options, complain)};
+  return {queue, payload: ArrayBuffer.isView(payload) ? new Uint8Array(payload) : payload, options: copyOf(options)};
 }

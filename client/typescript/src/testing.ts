@@ -63,7 +63,7 @@ export class TestNode {
   /** Resolves when the node can serve. */
   static async start(options?: TestNodeOptions): Promise<TestNode> {
     const rules = {filad: TEXT, image: TEXT, flags: WORDS, hooks: PRODUCER_OPTIONS.hooks};
-    const {filad, image, flags = [], hooks} = checked("a test node", options, rules, refuse, "refuse");
+    const {filad, image, flags = [], hooks} = checked("a test node", options, rules);
     for (let starts = 1; ; starts++) {
       const id = randomInt(1000, 1_000_000);  // shows that the node at the port is ours
       const node = await Throwaway.start(filad, image, [...flags, "--id", String(id)]);
@@ -105,7 +105,7 @@ export class TestNode {
   async runTasks(workers: TestWorker | readonly TestWorker[], options?: {delayed?: boolean}): Promise<number> {
     const all = [workers].flat();
     if (!all.length || !all.every((each) => each?.handler)) throw new TypeError("runTasks takes worker(queue, handler), or a list of those");
-    const {delayed} = checked("runTasks", options, {delayed: FLAG}, refuse, "refuse");
+    const {delayed} = checked("runTasks", options, {delayed: FLAG});
     for (const {queue} of delayed ? all : []) {
       for (let page_token: string | undefined = ""; page_token !== undefined;) {
         const page: Page<object> = await this.call("POST", `queues/${queue.name}/tasks:run`, {selection: {filter: {}, page_token}});
@@ -182,8 +182,4 @@ async function clusterLedBy(id: number, address: string): Promise<string | undef
   const status = await client.call<{leader_id: number; cluster_id: string}>("GET", "cluster").catch(() => undefined);
   await client.close();
   return status?.leader_id === id ? status.cluster_id : undefined;
-}
-
-function refuse(problem: string): never {
-  throw new TypeError(problem);
 }

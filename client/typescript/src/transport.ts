@@ -1,6 +1,7 @@
 // How requests reach a node. node_transport.ts uses node:http, and fetch.ts uses fetch.
 
 import {FilaError} from "./errors.js";
+import {VERSION} from "./version.js";
 
 export interface Request {
   url: string;  // of the node, without a slash at the end
@@ -35,7 +36,7 @@ export interface Transport {
   drop(url?: string): void;
 }
 
-export const LIBRARY = "fila-typescript/0.6.0";
+export const LIBRARY = `fila-typescript/${VERSION}`;
 
 export function headersOf(request: Request, token: string): Record<string, string> {
   const headers: Record<string, string> = {"user-agent": LIBRARY};

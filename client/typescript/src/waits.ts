@@ -5,7 +5,7 @@
 
 import type {Calls} from "./calls.js";
 import {NotDone} from "./errors.js";
-import {checked, SIGNAL, TIME, tolerated} from "./options.js";
+import {checked, SIGNAL, TIME} from "./options.js";
 import {deadline, now} from "./timers.js";
 
 const LAST_ANSWER = 200;  // the node ends the wait at the timeout, and its answer has to come back
@@ -24,8 +24,7 @@ export interface WaitOptions {
 /** `wait` gets the time at which it should give up by itself. */
 export async function waitFor<Value>(calls: Calls, what: string, options: WaitOptions | undefined,
                                      wait: (until: number, signal?: AbortSignal) => Promise<Value>): Promise<Value> {
-  const {timeout: given = Infinity, signal} = checked("a wait", options, {timeout: tolerated(TIME), signal: SIGNAL}, calls.complain);
-  const timeout = Number(given);
+  const {timeout = Infinity, signal} = checked("a wait", options, {timeout: TIME, signal: SIGNAL});
   if (!(timeout < 2 ** 31)) return wait(now() + timeout, signal);
   signal?.throwIfAborted();
   const controller = new AbortController(), passOn = () => controller.abort(signal?.reason);

@@ -101,13 +101,13 @@ export class Worker {
   constructor(private readonly client: Owner, {name, format}: {name: string; format: Format},
               private readonly handler: ResumableHandler<unknown, unknown>, private readonly options: WorkerOptions) {
     if (typeof handler !== "function" || /Generator/.test(handler.constructor.name)) throw new TypeError("the handler must be a function, and no generator");
-    this.options = checked("a worker", options, OPTIONS, client.calls.complain, "refuse");
+    this.options = checked("a worker", options, OPTIONS);
     if (client.isClosed) throw closed();
     const {concurrency = 1, lease, prefetch, stuck = 30_000, backoff, signal} = this.options;
     [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(prefetch, concurrency)];
-    const {logger, complain, timeout} = client.calls;
+    const {logger, warnOnce, timeout} = client.calls;
     this.surroundings = {
-      queue: name, format, calls: client.calls, logger, complain, backoff,
+      queue: name, format, calls: client.calls, logger, warnOnce, backoff,
       report: (token, progress) => this.send({kind: "progress", token, progress}),
     };
     this.done = new Promise((resolve, reject) => this.end = () => {
@@ -318,7 +318,7 @@ export class Worker {
     this.schedule();
   }
 }
-limitArguments(Worker.prototype, {stop: 0}, (worker) => worker["client"].calls);
+limitArguments(Worker.prototype, {stop: 0});
 
 /** @internal Calls the handler inside the hooks. */
 export async function runHandler(attempt: Attempt, handler: ResumableHandler<unknown, unknown>, hooks: readonly Hook[], logger: Logger): Promise<unknown> {

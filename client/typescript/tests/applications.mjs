@@ -11,6 +11,7 @@ import {createServer} from "node:http";
 import {createRequire} from "node:module";
 import {text} from "node:stream/consumers";
 import timers from "node:timers";
+import {rootCertificates} from "node:tls";
 
 import {Client, FilaError, NotDone, Reject, ResultLost, Retry, Snooze, TaskFailed} from "fila";
 import {Client as FetchClient} from "fila/fetch";
@@ -34,38 +35,113 @@ function intercepted(send, timeout) {
   return new FetchClient({servers, fetch: own, timeout, logger}).queue(name);
 }
 
-export async function whatAnyReleaseAcceptedGetsOneWarning() {
-  const later = {delay: HOUR}, task = queue.task(1), done = await queue.enqueue(1), worker = queue.work(() => 7);
-  const warnsOnce = async (call, times) => {
-    const own = new Client({logger});
-    warnings.length = 0;
-    for (let time = 0; time < times; time++) await call(own.queue(name), own);
-    assert.equal(warnings.filter((line) => line.includes("only once")).length, 1, `${call}: ${warnings}`);
-    await own.close();
-  };
-  assert.equal(await queue.wait(done), 7);
-  await worker.stop();
+export async function aWrongOptionIsATypeErrorThatNamesIt() {
+  const later = {delay: HOUR}, task = queue.task(1);
+  for (const [said, call] of [
+    [/no option timout/, () => queue.wait("a", {timout: 1})], [/no option timout/, () => client.sets.wait(name, {timout: 1})],
+    [/no option dealy/, () => queue.enqueue(1, {dealy: 1})], [/no option delay/, () => client.enqueueMany([task], later)],
+    [/no option delay/, () => client.sets.open(name, task, later)], [/no option size/, () => client.queue(name, {size: 1})],
+    [/no option delay/, () => queue.work(never, later)], [/no option delay/, () => new Client(later)],
+    [/no option delay/, () => new FetchClient({servers, ...later})],
+    [/no option tz/, () => client.schedules.set(name, task, {every: HOUR, tz: "UTC"})],
+    [/no option duration/, () => queue.configure({rate: {perSecond: 1000, duration: 5}})],
+    [/no field delay/, () => client.enqueue({...task, ...later})],
+    [/not as Number/, () => queue.enqueue(1, 5)], [/not as Date/, () => queue.enqueue(1, new Date())],
+    [/not as String/, () => client.queue(name, "text")], [/not as AbortSignal/, () => queue.wait("a", AbortSignal.abort())],
+    [/timeout of a wait must/, () => queue.wait("a", {timeout: "1"})], [/atomic of/, () => client.enqueueMany([task], {atomic: 1})],
+    [/missed of/, () => client.schedules.set(name, task, {every: HOUR, missed: "SKIP"})], [/headers must/, () => queue.enqueue(1, {headers: true})],
+    [/discover of/, () => new Client({discover: 0})], [/logger of/, () => new Client({logger: never})],
+    [/a hook must/, () => new Client({hooks: [false]})], [/a hook must/, () => new Client({hooks: [never]})],
+    [/a hook must/, () => new Client({hooks: [{aroundHandler: never, aroundEnque: never}]})],
+    [/together with tokenFile/, () => new Client({token: "", tokenFile: name})],
+    [/fields in the path/, () => client.call("GET", "queues", {page_size: 1})],
+    [/rate/, () => queue.configure({rate: 0})],
+  ]) await assert.rejects(async () => call(), {name: "TypeError", message: said}, String(call));
+  assert.equal(await queue.stats(), undefined);
+}
+
+export async function anExtraArgumentIsATypeError() {
+  const later = {delay: HOUR}, task = queue.task(1), {sets, schedules} = client;
   for (const call of [
-    (jobs) => jobs.enqueue("name", {}, later), (jobs) => jobs.enqueue(1, 500), (jobs) => jobs.enqueue(1, new Date()), (jobs) => jobs.enqueue(1, []),
-    (jobs) => jobs.enqueue(task), (jobs) => jobs.enqueue(1, {headers: true}), (jobs) => jobs.wait(done, 500),
-    (jobs) => jobs.wait(done, AbortSignal.abort()), (jobs) => jobs.wait(done, {timeout: "90000"}), (jobs) => jobs.cancel("a", "b"),
-    (jobs) => jobs.configure({rate: {perSecond: 1000, duration: 5}}), (jobs) => jobs.work(turn, 5).stop(), (jobs) => jobs.work(turn).stop({grace: 1}),
-    (_, own) => own.enqueue(task, later), (_, own) => own.enqueue({...task, row: 1}), (_, own) => own.enqueueMany([task], later),
-    (_, own) => own.enqueueMany([task], {atomic: 1}), (_, own) => own.sets.open(name, task, later), (_, own) => own.sets.list({state: "open"}),
-    (_, own) => own.schedules.set(name, task, {every: HOUR, missed: "SKIP"}), (_, own) => own.schedules.run(name, later),
-    (_, own) => own.queue(name, {name, size: 1}), (_, own) => own.queue(name, "text"), (_, own) => own.close(true),
-  ]) await warnsOnce(call, 2);
-  writeFileSync(name, "unused");
-  for (const options of [
-    {discover: 0}, {hooks: [false]}, {hooks: [never]}, {hooks: [{aroundHandler: never, aroundEnque: never}]}, {token: "", tokenFile: name},
-  ]) await warnsOnce(() => new Client({logger, ...options}).queue(name).enqueue(1), 1);
-  for (const error of [new Snooze(1, {wholeGroup: true}), new Snooze(1, "", {group: true}), new Retry("5"), new Reject("", later)]) {
-    await warnsOnce(async (_, own) => {
-      const jobs = own.queue(`${name}-failing`);
-      jobs.work((each) => each.attempt + each.snoozes > 1 || Promise.reject(error));
-      assert.equal(await jobs.wait(await jobs.enqueue(1)).catch(() => false), error.name !== "Reject");
-    }, 1);
+    () => client.enqueue(task, later), () => client.enqueue(task, task), () => new FetchClient({servers}).enqueue(task, later),
+    () => queue.cancel("a", "b"), () => queue.enqueue("name", undefined, later), () => queue.configure({}, {maxAttempts: 1}),
+    () => sets.close("a", "b"), () => sets.list({state: "open"}), () => schedules.pause("a", "b"),
+  ]) await assert.rejects(call(), {name: "TypeError", message: /^\w+\(\) takes .* but got \d$/}, String(call));
+  for (const call of [
+    () => queue.task(1, {}, later), () => queue.work(never, {}, later), () => client.queue(name, {}, later),
+    () => new Client({}, later), () => new FetchClient({servers}, later),
+  ]) assert.throws(call, {name: "TypeError", message: /takes at most/}, String(call));
+  assert.equal(await queue.stats(), undefined);
+  const worker = queue.work(never);
+  await assert.rejects(async () => worker.stop({grace: 1}), /stop\(\) takes no arguments, but got 1/);
+  await worker.stop("SIGTERM", 15);
+  await client.close(new Error("a listener gets this"));
+}
+
+export async function aMethodCanBeTheCallbackOfALoop() {
+  const receipts = await Promise.all([
+    ...[1, 2].map(queue.enqueue.bind(queue)), ...[3, 4].map(queue.task.bind(queue)).map(client.enqueue.bind(client)),
+  ]);
+  assert.deepEqual(await Promise.all(receipts.map(queue.cancel.bind(queue))), [1, 1, 1, 1]);
+  new Set([5, 6]).forEach(queue.enqueue, queue);
+  await client.close();
+  assert.equal((await new FetchClient({servers}).queue(name).stats()).ready, 2);
+}
+
+export async function falsyOptionsMeanNone() {
+  for (const none of [0, "", NaN, false, null]) {
+    await queue.enqueue(1, none);
+    await queue.enqueueMany([2], none);
+    await client.enqueueMany([client.queue(name, none).task(3, none)], none);
   }
+  assert.equal((await queue.stats()).ready, 15);
+}
+
+export async function aVerdictHoldsDespiteAWrongArgument() {
+  await queue.configure({maxAttempts: 2});
+  const snoozes = [[1, "", {code: 4}], [1, "", "detail"], [1, "", {wholeGroup: 1}], [1, {wholeGroup: true}], ["1"]];
+  const rejects = [["bad", {code: 4}], ["bad", "detail"], ["bad", [1], 2]], attempts = [];
+  const worker = queue.work(({data: [kind, given], attempt, snoozes}) => {
+    attempts.push(attempt);
+    if (!snoozes) throw new {Reject, Retry, Snooze}[kind](...given);
+  });
+  for (const given of snoozes) await queue.wait(await queue.enqueue(["Snooze", given], {group: "a"}));
+  for (const given of rejects) await assert.rejects(queue.wait(await queue.enqueue(["Reject", given])), /failed for good: bad$/);
+  assert.deepEqual(attempts, Array(2 * snoozes.length + rejects.length).fill(1));
+  await assert.rejects(queue.wait(await queue.enqueue(["Retry", [1, "busy", {code: 4}]])), /failed for good: busy$/);
+  await worker.stop();
+  assert.deepEqual(warnings.flatMap((line) => line.match(/\w+(?= has no option code)/) ?? []), ["Snooze", "Reject", "Retry"]);
+}
+
+export async function aPemFileCanHaveAnyBytesAroundItsBlocks() {
+  for (const before of ["friendlyName: caf\xe9\n", "\xef\xbb\xbf"]) {
+    writeFileSync(name, before + rootCertificates[0], "latin1");
+    assert.doesNotThrow(() => new Client({tlsCa: name}));
+  }
+}
+
+export async function aTokenFileIsUtf8() {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  writeFileSync(name, "\ufeffsecret\r\n");
+  const own = new Client({servers: `127.0.0.1:${server.address().port}`, tokenFile: name, logger});
+  own.call("GET", "cluster").catch(() => undefined);
+  const [request] = await once(server, "request");
+  assert.equal(request.headers.authorization, "Bearer secret");
+  await own.close();
+  server.close().closeAllConnections();
+  for (const [text, encoding] of [["\ufeffsecret", "utf16le"], ["secret", "utf16le"], ["café", "latin1"]]) {
+    writeFileSync(name, text, encoding);
+    for (const option of ["tokenFile", "tlsCa"]) assert.throws(() => new Client({[option]: name}), /is not UTF-8/);
+  }
+}
+
+export async function aWorkerNamesTheVersionOfItsPackage() {
+  queue.work(() => 1);
+  await queue.wait(await queue.enqueue(1));
+  const {workers: [{library}]} = await client.call("GET", `workers?queue=${name}`);
+  assert.equal(library, `fila-typescript/${createRequire(`${process.cwd()}/`)("fila/package.json").version}`);
+  await client.close();
 }
 
 export async function whatWasHandedOverIsSafeFromLaterChanges() {
@@ -113,13 +189,11 @@ export async function aLongLineOfWaitsFindsItsFinishedTasks() {
 export async function otherOptionsAreObeyedOrRefused() {
   const later = {delay: HOUR}, worker = queue.work(never);
   for (const call of [
-    () => queue.enqueue(1, {dealy: 1}), () => queue.enqueue(1, "name"), () => queue.enqueueMany("ab"), () => queue.work(never, later),
-    () => queue.enqueueMany(never()), () => client.enqueueMany((async function*() { yield queue.task(1); })()), () => queue.enqueueMany({a: 1}),
-    () => client.queue(name, {format: "xml"}), () => new Client(later), () => new Client(servers),
-    () => client.schedules.set(name, queue.task(1), {every: HOUR, tz: "UTC"}),
+    () => queue.enqueue(1, "name"), () => queue.enqueueMany("ab"), () => queue.enqueueMany(never()), () => queue.enqueueMany({a: 1}),
+    () => client.enqueueMany((async function*() { yield queue.task(1); })()), () => client.queue(name, {format: "xml"}), () => new Client(servers),
   ]) await assert.rejects(async () => call(), TypeError, String(call));
   await worker.stop("SIGTERM", 15);
-  const receipts = await Promise.all([1, 2].map(queue.enqueue.bind(queue)));
+  const receipts = await Promise.all([queue.task(1), queue.task(2)].map(client.enqueue.bind(client)));
   receipts.push(await queue.enqueue(3, Object.create(later)), await queue.enqueue(4, false));
   assert.deepEqual((await Promise.all(receipts.map(queue.status.bind(queue)))).map((each) => each.state), ["ready", "ready", "delayed", "ready"]);
   await queue.configure((await queue.stats()).settings);
@@ -168,12 +242,10 @@ export async function closeWaitsForEveryChange() {
   }
 }
 
-export async function aTaskAsAPayloadGetsAWarningButItsLookalikeNone() {
+export async function aTaskIsRefusedAsAPayloadButItsLookalikeIsNot() {
   const task = queue.task(1, {delay: HOUR});
   assert.equal((await queue.status(await queue.enqueue({...task}))).state, "ready");
-  assert.doesNotMatch(warnings.join(), /client.enqueueMany/);
-  await queue.enqueueMany([task]);
-  assert.match(warnings.join(), /client.enqueueMany/);
+  await assert.rejects(queue.enqueueMany([task]), {name: "TypeError", message: /client.enqueueMany/});
 }
 
 export async function aHookCannotFailAnEnqueueThatHasSucceeded() {

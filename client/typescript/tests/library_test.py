@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """The TypeScript package on real nodes: its checks, the guide, a proxy and a rolling upgrade. Needs a build.
 
-tests/behaviour has what it shares with the other clients. Upgrade and UpgradeFrom0_3 build a release, so they run
-only if they are named.
+tests/behaviour has what it shares with the other clients. Upgrade builds the last release, so it runs only if it is
+named.
 """
 
 import os
@@ -115,10 +115,8 @@ class Proxy(UnderLoad):
 
 
 class Upgrade(UnderLoad):
-    release = "last"
-
     def test_fails_no_call(self):
-        release = output_of(TOP / "tests/releases/build-release.sh", self.release, seconds=3600).strip()
+        release = output_of(TOP / "tests/releases/build-release.sh", "last", seconds=3600).strip()
         cluster = Cluster(handover_seconds=None)
         self.addCleanup(cluster.close)
         cluster._command[0] = f"{release}/filad"
@@ -130,12 +128,6 @@ class Upgrade(UnderLoad):
             cluster.wait_ready()
             self.goes_on()
         self.finish()
-
-
-class UpgradeFrom0_3(Upgrade):
-    """Its nodes name no HTTP addresses, and take no batch for several queues."""
-
-    release = "0.3.0"
 
 
 if __name__ == "__main__":

@@ -35,19 +35,10 @@ async function handle(task) {
   }
 }
 
-// The shop's own config has more fields than the package needs. After a refusal, the rest of the day is still played.
-function queueOf(config) {
-  try {
-    return client.queue(config.name, config);
-  } catch (error) {
-    say("error", error);
-    return client.queue(config.name);
-  }
-}
-
 async function work() {
   const configs = names.map((name) => ({name, format: "json", concurrency: Number(count)}));
-  const workers = configs.map((config) => queueOf(config).work(handle, {concurrency: config.concurrency}));
+  const workers =
+      configs.map(({name, format, concurrency}) => client.queue(name, {format}).work(handle, {concurrency}));
   process.on("SIGTERM", () => workers.forEach((worker) => worker.stop()));
   await Promise.all(workers.map((worker) => worker.done));
 }

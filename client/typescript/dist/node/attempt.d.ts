@@ -2,14 +2,14 @@ import type { Calls, Logger } from "./calls.js";
 import { ResumableTask, Task } from "./delivery.js";
 import { Content, Format } from "./encoding.js";
 import { Leased, Nack, Outcome, Report } from "./keeper_messages.js";
-import type { Complain } from "./options.js";
 import { NewTask } from "./tasks.js";
+import type { Warn } from "./warnings.js";
 export interface Surroundings {
     queue: string;
     format: Format;
     calls: Calls;
     logger: Logger;
-    complain: Complain;
+    warnOnce: Warn;
     backoff?(attempt: number, error: unknown): number;
     report(token: string, progress: Report): void;
 }
@@ -39,7 +39,7 @@ export declare class Attempt implements ResumableTask {
     /** Checkpoints that the handler has not awaited. A nack would end their lease. */
     get saving(): Promise<void> | undefined;
     readonly saveCheckpoint: (value: unknown) => Promise<void>;
-    readonly progress: (done: number | bigint, total?: number | bigint, note?: string, ...more: unknown[]) => void;
+    readonly progress: (done: number | bigint, total?: number | bigint, note?: string) => void;
     readonly addNext: (...tasks: NewTask[]) => void;
     /** Call this before the handler. */
     readPayload(): void;

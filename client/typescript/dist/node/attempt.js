@@ -28,10 +28,10 @@ class Attempt {
             this.checkpoint = (0, checkpoints_js_1.checkpointOf)({ checkpoint_text: text });
             return (this.#checkpoints ??= new checkpoints_js_1.Checkpoints(this.#around.calls, this.queue, this.#leased, this.signal)).save(text);
         };
-        this.progress = (done, total = 0, note = "", ...more) => {
+        this.progress = (done, total = 0, note = "") => {
             try {
                 this.#report = { done: stepsOf(done), total: stepsOf(total), note: (0, encoding_js_1.forPeople)(String(note ?? ""), NOTE_MOST) };
-                if (more.length || [done, total].some((each) => typeof each !== "number" && Number.isNaN(Number(each))))
+                if ([done, total].some((each) => typeof each !== "number" && Number.isNaN(Number(each))))
                     this.warnOfProgress();
             }
             catch {
@@ -52,7 +52,7 @@ class Attempt {
         this.addNext = (...tasks) => {
             if (this.#isOver)
                 throw new TypeError("addNext() comes too late: the handler has ended");
-            this.#next.push(...tasks.map((task) => (0, tasks_js_1.checkedTask)(task, this.#around.complain)));
+            this.#next.push(...tasks.map(tasks_js_1.checkedTask));
         };
         [this.#leased, this.#around] = [leased, around];
         this.queue = around.queue;
@@ -142,10 +142,9 @@ class Attempt {
         // Node's own functions wrap the reason of a signal, and a handler may wrap that error again.
         const stop = this.stopping && !isChosen(thrown) ? this.stoppingSignal.reason : undefined;
         const error = stop && (0, reasons_js_1.familyOf)(thrown).includes(stop) ? stop : thrown;
-        const mistake = delivery_js_1.mistakes.get(error);
-        if (mistake)
-            this.#around.complain(mistake);
         const chosen = isChosen(error);
+        if (chosen && delivery_js_1.mistakes.has(error))
+            this.#around.warnOnce(error.name, `fila: ${delivery_js_1.mistakes.get(error)} (logged only once)`);
         const reason = (0, encoding_js_1.forPeople)(chosen && error.message ? String(error.message) : (0, reasons_js_1.summaryOf)(error), REASON_MOST);
         if (error instanceof delivery_js_1.Snooze) {
             const { delay } = this.delayOf(() => error.delay, this.attempt + this.snoozes);
@@ -163,7 +162,7 @@ class Attempt {
     }
     /** A wrong report must not fail the work. */
     warnOfProgress() {
-        this.#around.complain("task.progress() takes two numbers and a note, and leaves out anything else");
+        this.#around.warnOnce("progress", "fila: task.progress() takes two numbers and a note (logged only once)");
     }
     resultOf(value) {
         let problem;
@@ -190,6 +189,7 @@ class Attempt {
         }
         if (typeof delay === "number" && !Number.isNaN(delay))
             return { delay: (0, encoding_js_1.durationOf)("delay", Math.max(0, Math.min(delay, DELAY_MOST))) };
+        // A delay also goes with `backoff`, which a new 0.6.0 cluster can ignore until its leader has heard every node.
         return { delay: (0, encoding_js_1.durationOf)("delay", (0, policy_js_1.retryDelay)(tries)), backoff: true };
     }
 }

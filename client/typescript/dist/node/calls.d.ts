@@ -38,10 +38,8 @@ export declare class Calls {
         patient?: boolean;
         warnOnce?: Warn;
     });
-    /** For the warnings of nodes. A keeper passes them on to its client. */
+    /** For the warnings of nodes, and a handler's harmless mistakes. A keeper passes them on to its client. */
     readonly warnOnce: Warn;
-    /** For the program's mistakes that don't stop a call. */
-    readonly complain: (problem: string) => void;
     /** `path` follows /v1/. Throws a FilaError. */
     call<Response>(method: string, path: string, request?: object, options?: CallOptions): Promise<Response>;
     /** Lets flush() wait for a change that takes more than one call. */

@@ -29,15 +29,13 @@ class Calls {
         // Apart, so that polling holds up no other call. Long waits would hold their turns, so they take none; their callers limit them.
         this.turns = { poll: new turns_js_1.Turns(16), look: new turns_js_1.Turns(16), change: new turns_js_1.Turns(32), wait: new turns_js_1.Turns(Infinity) };
         this.changes = new Set();
-        /** For the warnings of nodes. A keeper passes them on to its client. */
+        /** For the warnings of nodes, and a handler's harmless mistakes. A keeper passes them on to its client. */
         this.warnOnce = (reason, text) => {
             if (this.warnedOf.has(reason))
                 return;
             this.warnedOf.add(reason);
             this.logger.warn(text);
         };
-        /** For the program's mistakes that don't stop a call. */
-        this.complain = (problem) => this.warnOnce(problem, `fila: ${problem} (logged only once)`);
     }
     /** `path` follows /v1/. Throws a FilaError. */
     call(method, path, request, options = {}) {

@@ -59,9 +59,6 @@ class Checkpoints {
             }
             catch (caught) {
                 const error = caught;
-                if (error.code === "INVALID_ARGUMENT" && error.message.includes("checkpoint_")) { // the node does not know the field
-                    throw new errors_js_1.FilaError("Checkpoints need version 0.6.0 on all nodes", "FAILED_PRECONDITION", { reason: "UPGRADE_NEEDED" });
-                }
                 if (!error.temporary || this.over.aborted)
                     throw error;
             }

@@ -12,7 +12,7 @@ export interface Task<Data = unknown> {
     readonly headers: Readonly<Record<string, string>>;
     /** 1 for the first delivery, and one more for each later one. A snoozed one does not count. */
     readonly attempt: number;
-    /** If this attempt fails, the task becomes a dead letter. Never true with nodes older than 0.5.0. */
+    /** If this attempt fails, the task becomes a dead letter. */
     readonly lastAttempt?: boolean;
     /** How often it was snoozed. */
     readonly snoozes: number;
@@ -46,7 +46,7 @@ export interface ResumableTask<Data = unknown> extends Task<Data> {
     /**
      * Saves where the next delivery should go on: anything JSON, up to 4 KiB; undefined removes it. Resolves when a majority of
      * the nodes has it; while none answers, it tries for as long as the lease lasts. A wrong value throws at once. It
-     * rejects with the reason LEASE_LOST, or with UPGRADE_NEEDED while a node is older than 0.6.0.
+     * rejects with the reason LEASE_LOST.
      */
     saveCheckpoint(value: unknown): Promise<void>;
     /** The worker has begun to stop. The handler can finish, or hand the task back with `throw new Snooze(0)`, which uses no attempt. */

@@ -5,7 +5,7 @@ exports.Reject = exports.Snooze = exports.Retry = exports.mistakes = void 0;
 const errors_js_1 = require("./errors.js");
 const options_js_1 = require("./options.js");
 const TIMESTAMP_LEAST = 1e12;
-/** @internal What was wrong with the arguments of a Retry, Snooze or Reject. The worker that gets it has the logger. */
+/** @internal What was wrong with the arguments of a Retry, Snooze or Reject, for the worker to log. */
 exports.mistakes = new WeakMap();
 /** Thrown by a handler to try the task again after so many milliseconds, instead of after the backoff. */
 class Retry extends Error {
@@ -13,7 +13,7 @@ class Retry extends Error {
         super(reason, withCause(options));
         this.delay = delay;
         this.name = "Retry";
-        check(this, [...arguments], 3);
+        noteMistake(this, options, {}, delay, reason);
     }
 }
 exports.Retry = Retry;
@@ -23,10 +23,10 @@ class Snooze extends Error {
         super(reason, withCause(options));
         this.delay = delay;
         this.name = "Snooze";
-        check(this, [...arguments], 3, { wholeGroup: options_js_1.FLAG });
+        noteMistake(this, options, { wholeGroup: options_js_1.FLAG }, delay, reason);
         if (delay > TIMESTAMP_LEAST && delay < Infinity)
             throw new RangeError("Snooze takes milliseconds from now, not a timestamp");
-        this.wholeGroup = options?.wholeGroup ?? false;
+        this.wholeGroup = Boolean(options?.wholeGroup);
     }
 }
 exports.Snooze = Snooze;
@@ -35,7 +35,7 @@ class Reject extends Error {
     constructor(reason, options) {
         super(reason, withCause(options));
         this.name = "Reject";
-        check(this, [...arguments], 2);
+        noteMistake(this, options, {});
     }
 }
 exports.Reject = Reject;
@@ -44,11 +44,14 @@ exports.Reject = Reject;
 function withCause(options) {
     return (0, options_js_1.tagOf)(options) === "Error" || options instanceof Error ? { cause: options } : options;
 }
-/** The options are the last of `most` arguments. A delay that is no number means the queue's backoff. */
-function check(error, given, most, rules = {}) {
-    const note = (problem) => exports.mistakes.set(error, problem), [delay, reason] = error instanceof Reject ? [] : given;
-    (0, options_js_1.checkedArguments)(error.name, given, most, note);
-    (0, options_js_1.checked)(error.name, withCause(given[most - 1]), { ...rules, cause: options_js_1.CHECKED_LATER }, note);
+/** Never throws, because the handler would then fail in place of its verdict. A delay that is no number means the queue's backoff. */
+function noteMistake(verdict, options, rules, delay, reason) {
+    try {
+        (0, options_js_1.checked)(verdict.name, withCause(options), { ...rules, cause: options_js_1.CHECKED_LATER });
+    }
+    catch (error) {
+        exports.mistakes.set(verdict, error.message);
+    }
     if (typeof (delay ?? 0) !== "number" || (0, options_js_1.isPlain)(reason))
-        note(`${error.name} takes a number of milliseconds, a reason, and then options`);
+        exports.mistakes.set(verdict, `${verdict.name} takes a number of milliseconds, a reason, and then options`);
 }

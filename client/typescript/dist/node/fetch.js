@@ -24,9 +24,9 @@ __exportStar(require("./common.js"), exports);
 /** Adds tasks and reads their results. It uses only the addresses that you give, and does nothing between calls. */
 class Client extends producer_js_1.Producer {
     constructor(...given) {
-        const [options, problems] = (0, producer_js_1.clientOptions)(given, { ...producer_js_1.PRODUCER_OPTIONS, fetch: options_js_1.FUNCTION });
+        const options = (0, producer_js_1.clientOptions)(given, { ...producer_js_1.PRODUCER_OPTIONS, fetch: options_js_1.FUNCTION });
         const urls = (0, transport_js_1.urlsOf)(options.servers ?? [], false);
-        super(urls, transportOf(options.fetch, (0, transport_js_1.checkedToken)(options.token ?? "")), { discover: false, lasting: false }, options, problems);
+        super(urls, transportOf(options.fetch, (0, transport_js_1.checkedToken)(options.token ?? "")), { discover: false, lasting: false }, options);
     }
 }
 exports.Client = Client;

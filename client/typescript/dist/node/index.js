@@ -36,11 +36,11 @@ const CLIENT_OPTIONS = {
 /** Adds tasks, waits for their results, and runs workers. It connects at its first call. */
 class Client extends producer_js_1.Producer {
     constructor(...given) {
-        const [options, problems] = (0, producer_js_1.clientOptions)(given, CLIENT_OPTIONS);
+        const options = (0, producer_js_1.clientOptions)(given, CLIENT_OPTIONS);
         if (options.token !== undefined && options.tokenFile)
-            problems.push("a client with both token and tokenFile sends token");
+            throw new TypeError("token can't be used together with tokenFile");
         const connection = connectionOf(options);
-        super(connection.urls, new node_transport_js_1.NodeTransport(connection.files), { discover: connection.discover, lasting: true }, options, problems);
+        super(connection.urls, new node_transport_js_1.NodeTransport(connection.files), { discover: connection.discover, lasting: true }, options);
         /** @internal Those that run. */
         this.workers = new Set();
         /** @internal */
@@ -58,7 +58,7 @@ class Client extends producer_js_1.Producer {
     }
 }
 exports.Client = Client;
-(0, options_js_1.limitArguments)(Client.prototype, { queue: 2, close: 0 }, (client) => client.calls);
+(0, options_js_1.limitArguments)(Client.prototype, { queue: 2, close: 0 });
 class Queue extends queue_js_1.Queue {
     work(handler, options = {}) {
         const client = this.client;
@@ -66,7 +66,7 @@ class Queue extends queue_js_1.Queue {
     }
 }
 exports.Queue = Queue;
-(0, options_js_1.limitArguments)(Queue.prototype, { work: 2 }, (queue) => queue["client"].calls);
+(0, options_js_1.limitArguments)(Queue.prototype, { work: 2 });
 function connectionOf(options) {
     const env = process.env;
     const { tlsCa = env.FILA_CLIENT_TLS_CA, tlsCert = env.FILA_CLIENT_TLS_CERT, tlsKey = env.FILA_CLIENT_TLS_KEY, token, tokenFile = token === undefined ? env.FILA_CLIENT_TOKEN_FILE : undefined, servers = env.FILA_HTTP_SERVERS || LOCAL_SERVERS, } = options;

@@ -18,8 +18,6 @@ const WAIT = 10000; // at an empty queue
 const HOST_BYTES = 117; // with the pid, a worker's id has at most 128
 const TICK = 100;
 const REPORT_INTERVAL = 1000;
-// A node older than 0.5.0 does not say how long the queue's lease is. It may be the shortest, so it is soon replaced.
-const SHORTEST_LEASE = 1000, USUAL_LEASE = 30000;
 class Keeper {
     constructor(settings, cluster, transport, tell) {
         this.settings = settings;
@@ -30,7 +28,7 @@ class Keeper {
         this.outcomes = [];
         this.stopping = new AbortController();
         this.timer = setInterval(() => this.tick(), TICK);
-        this.lease = USUAL_LEASE; // the worker's own, or that of the last delivery
+        this.lease = 0; // the worker's own, or that of the last delivery
         this.isExtending = false;
         this.reportedAt = -Infinity;
         const host = hostName();
@@ -121,8 +119,6 @@ class Keeper {
                 return this.hold(tasks, isDoubtful ? began : (0, timers_js_1.now)());
             }
             catch (error) {
-                if ((0, settler_js_1.withoutUnknownField)(request, error))
-                    continue;
                 if (signal.aborted || !error.temporary)
                     throw error;
                 this.calls.logger.warn(`fila: no tasks from queue ${this.settings.queue}: ${error.message}`);
@@ -131,10 +127,9 @@ class Keeper {
         }
     }
     hold(tasks, leasedAt) {
-        const known = this.settings.lease ?? (0, encoding_js_1.millisecondsIn)(tasks[0]?.lease_duration), claims = (0, keeper_messages_js_1.sharedCells)(tasks.length);
         if (tasks.length)
-            this.lease = known || USUAL_LEASE;
-        const due = leasedAt + (known || SHORTEST_LEASE) / 3, until = (0, timers_js_1.now)() + this.lease;
+            this.lease = this.settings.lease ?? (0, encoding_js_1.millisecondsIn)(tasks[0].lease_duration);
+        const due = leasedAt + this.lease / 3, until = (0, timers_js_1.now)() + this.lease, claims = (0, keeper_messages_js_1.sharedCells)(tasks.length);
         const beginBy = (0, timers_js_1.now)() + (0, policy_js_1.waitMost)((0, policy_js_1.patienceOf)(tasks), this.settings.prefetch);
         tasks.forEach(({ task_id: id, lease_token: token }, index) => this.leases.set(token, { id, token, claims, index, beginBy, due, until, isSettling: false }));
         return { tasks, claims, at: (0, keeper_messages_js_1.sharedNow)() };

@@ -12,7 +12,7 @@ export interface KeeperSettings extends Connection {
     timeout: number;
     stuck: number;
 }
-/** A LeasedTask of the API. Nodes of older releases lack some fields. */
+/** A LeasedTask of the API. */
 export interface Leased {
     task_id: string;
     lease_token: string;
@@ -30,7 +30,7 @@ export interface Leased {
     priority?: number;
     no_reserve?: boolean;
     last_attempt?: boolean;
-    lease_duration?: string;
+    lease_duration: string;
     checkpoint?: string;
     checkpoint_text?: string;
 }

@@ -1,13 +1,10 @@
 "use strict";
-// No option or argument is ignored in silence. What any release has accepted gets a warning, unless it loses tasks.
-// The rest is refused.
+// Checks options and arguments. An unknown option, a wrong value or an extra argument is a TypeError.
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.limitArguments = exports.checkedArguments = exports.checked = exports.unknownOption = exports.valuesOf = exports.isPlain = exports.tagOf = exports.timeFrom = exports.countFrom = exports.oneOf = exports.TIME = exports.SIGNAL = exports.FUNCTION = exports.FLAG = exports.TEXT = exports.CHECKED_LATER = exports.tolerated = void 0;
-const tolerated = ([holds, wanted]) => [holds, wanted, true];
-exports.tolerated = tolerated;
+exports.limitArguments = exports.checkedArguments = exports.checked = exports.unknownOption = exports.valuesOf = exports.isPlain = exports.tagOf = exports.timeFrom = exports.countFrom = exports.oneOf = exports.TIME = exports.SIGNAL = exports.FUNCTION = exports.FLAG = exports.TEXT = exports.CHECKED_LATER = void 0;
 exports.CHECKED_LATER = [() => true, ""];
 exports.TEXT = [(value) => typeof value === "string", "a string"];
-exports.FLAG = (0, exports.tolerated)([(value) => typeof value === "boolean", "true or false"]);
+exports.FLAG = [(value) => typeof value === "boolean", "true or false"];
 exports.FUNCTION = [(value) => typeof value === "function", "a function"];
 exports.SIGNAL = [(value) => typeof Object(value).addEventListener === "function", "an AbortSignal"];
 exports.TIME = [(value) => typeof value === "number" && !Number.isNaN(value), "a number of milliseconds"];
@@ -24,15 +21,14 @@ exports.tagOf = tagOf;
 /** Written with braces, in any realm. */
 const isPlain = (value) => (0, exports.tagOf)(value) === "Object" && !Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value);
 exports.isPlain = isPlain;
-/** The values that are given, inherited ones too. False means none, as in `isLate && {delay}`. */
-function valuesOf(owner, options, names, complain) {
+/** The values that are given, inherited ones too. Anything falsy means none, as in `delay && {delay}`. */
+function valuesOf(owner, options, names) {
     const values = {}, all = Object(options);
-    if (!isGiven(options) || options === false)
+    if (!options)
         return values;
-    let inherited = (0, exports.isPlain)(options) ? [] : names.filter((name) => name in all);
+    const inherited = (0, exports.isPlain)(options) ? [] : names.filter((name) => name in all);
     if ((0, exports.tagOf)(options) !== "Object" && (Symbol.iterator in all || !inherited.length)) {
-        complain(`${owner} takes its options as an object, not as ${(0, exports.tagOf)(options)}; it has ${names.join(", ")}`);
-        inherited = [];
+        throw new TypeError(`${owner} takes its options as an object, not as ${(0, exports.tagOf)(options)}; it has ${names.join(", ")}`);
     }
     for (const name of Object.keys(all).concat(inherited))
         if (isGiven(all[name]))
@@ -45,45 +41,44 @@ function unknownOption(owner, name, known) {
 }
 exports.unknownOption = unknownOption;
 /** Returns a copy without null and undefined, which mean the default. */
-function checked(owner, options, rules, complain, ifUnknown = "warn") {
-    const values = valuesOf(owner, options, Object.keys(rules), complain);
-    const unknown = Object.keys(values).filter((name) => !Object.hasOwn(rules, name));
-    if (unknown.length && ifUnknown === "refuse")
-        throw unknownOption(owner, unknown[0], rules);
-    if (unknown.length && (0, exports.tagOf)(options) === "Object")
-        complain(`${owner} ignores ${unknown.join(", ")}; it has ${Object.keys(rules).join(", ")}`);
-    for (const [name, [holds, wanted, isTolerated]] of Object.entries(rules)) {
-        if (!(name in values) || holds(values[name]))
-            continue;
-        const problem = `${name} of ${owner} must be ${wanted}`;
-        if (!isTolerated)
-            throw new TypeError(problem);
-        complain(problem);
+function checked(owner, options, rules) {
+    const values = valuesOf(owner, options, Object.keys(rules));
+    for (const [name, value] of Object.entries(values)) {
+        if (!Object.hasOwn(rules, name))
+            throw unknownOption(owner, name, rules);
+        const [holds, wanted] = rules[name];
+        if (!holds(value))
+            throw new TypeError(`${name} of ${owner} must be ${wanted}`);
     }
     return values;
 }
 exports.checked = checked;
-/** Returns those that are meant for the function. As a callback, it also gets some that nobody has written. */
-function checkedArguments(name, given, most, complain) {
+/** Returns those that the program has written. A callback also gets a loop's key and list, and a listener gets an event. */
+function checkedArguments(name, given, most) {
     const [first, key, list] = given;
     const isFromLoop = given.length === 3 && (Array.isArray(list) ? typeof key === "number" && Object.is(list[key], first)
         : (list instanceof Set || list instanceof Map) && list.has(key));
     if (isFromLoop)
         return [first];
-    // Such as a signal's name, an exit code of 0, an Event or an Error.
-    const isFromEvent = most === 0 && (typeof first === "string" ? first.startsWith("SIG") : !first || (typeof first === "object" && !(0, exports.isPlain)(first)));
-    if (given.length <= most || isFromEvent || !given.slice(most).some(isGiven))
+    if (most ? !given.slice(most).some(isGiven) : !(0, exports.isPlain)(first))
         return given;
-    complain(`${name}() takes ${most ? `at most ${most}` : "no"} argument${most === 1 ? "" : "s"}, and ignores the rest`);
-    return given;
+    throw new TypeError(`${name}() takes ${most ? `at most ${most}` : "no"} argument${most === 1 ? "" : "s"}, but got ${given.length}`);
 }
 exports.checkedArguments = checkedArguments;
-/** Makes these methods warn of more than so many arguments. */
-function limitArguments(prototype, limits, callsOf) {
+/** Makes these methods refuse more than so many arguments. An async one rejects. */
+function limitArguments(prototype, limits) {
     for (const [name, most] of Object.entries(limits)) {
         const method = Reflect.get(prototype, name);
         Reflect.set(prototype, name, function (...given) {
-            return method.apply(this, checkedArguments(name, given, most, (problem) => callsOf(this).complain(problem)));
+            try {
+                given = checkedArguments(name, given, most);
+            }
+            catch (error) {
+                if ((0, exports.tagOf)(method) === "AsyncFunction")
+                    return Promise.reject(error);
+                throw error;
+            }
+            return method.apply(this, given);
         });
     }
 }

@@ -16,7 +16,7 @@ export declare const reserveFor: (work: number, slots: number, perTask?: number)
 export declare const reserveWithin: (patience: number, slots: number, perTask?: number) => number;
 /** For a worker that would like `reserve` more tasks than it has slots. */
 export declare function tasksWanted(slots: number, inHand: number, reserve: number): Wanted;
-/** The backoff of a queue without retry settings, for nodes older than 0.5.0. */
+/** The backoff of a queue without retry settings. */
 export declare const retryDelay: (attempt: number) => number;
 /** What becomes of a task that is done, if the call that adds its follow-up tasks fails. */
 export declare function afterRefusal(error: FilaError, isStopping: boolean): "repeat" | "return" | "retry" | "reject";

@@ -29,7 +29,7 @@ function tasksWanted(slots, inHand, reserve) {
     return { count, prefetch: Math.max(count - free, 0) };
 }
 exports.tasksWanted = tasksWanted;
-/** The backoff of a queue without retry settings, for nodes older than 0.5.0. */
+/** The backoff of a queue without retry settings. */
 const retryDelay = (attempt) => Math.min(100 * 2 ** (attempt - 1), 420000) * (1 + Math.random() / 4);
 exports.retryDelay = retryDelay;
 /** What becomes of a task that is done, if the call that adds its follow-up tasks fails. */

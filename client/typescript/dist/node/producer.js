@@ -15,17 +15,14 @@ const tasks_js_1 = require("./tasks.js");
 const HOOK_METHODS = ["aroundEnqueue", "aroundHandler"];
 class Producer {
     /** @internal */
-    constructor(urls, transport, habits, options, problems) {
+    constructor(urls, transport, habits, options) {
         /** @internal The calls of Queue.wait that are open. */
         this.waits = 0;
         const { timeout = 30000, hooks = [], logger = console } = options;
+        this.hooks = [...hooks];
+        if (!this.hooks.every(isHook))
+            throw new TypeError("a hook must be an object with the method aroundEnqueue, aroundHandler or both");
         this.calls = new calls_js_1.Calls(new cluster_js_1.Cluster(urls, transport, habits), transport, timeout, harmless(logger));
-        const given = [...hooks];
-        this.hooks = given.filter(Boolean);
-        if (!given.every(isHook))
-            this.calls.complain("a hook must be an object with aroundEnqueue or aroundHandler; anything else is ignored");
-        for (const problem of problems)
-            this.calls.complain(problem);
         this.batches = new batches_js_1.Batches(this.calls);
         this.sets = new sets_js_1.Sets(this.calls, this.hooks);
         this.schedules = new schedules_js_1.Schedules(this.calls);
@@ -36,7 +33,7 @@ class Producer {
     }
     /** As Queue.enqueue, for a task from Queue.task(). */
     async enqueue(task) {
-        task = (0, tasks_js_1.checkedTask)(task, this.calls.complain);
+        task = (0, tasks_js_1.checkedTask)(task);
         const add = () => this.batches.add(task);
         return this.calls.track(this.hooks.length ? (0, hooks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, [task], add) : add());
     }
@@ -45,8 +42,8 @@ class Producer {
      * BatchError. With `atomic`, it adds all or none, up to 1,000, and throws the error of one that is refused.
      */
     async enqueueMany(tasks, options) {
-        const { complain } = this.calls, { atomic } = (0, options_js_1.checked)("client.enqueueMany", options, { atomic: options_js_1.FLAG }, complain);
-        const all = (0, tasks_js_1.listOf)(tasks, (task) => (0, tasks_js_1.checkedTask)(task, complain));
+        const { atomic } = (0, options_js_1.checked)("client.enqueueMany", options, { atomic: options_js_1.FLAG });
+        const all = (0, tasks_js_1.listOf)(tasks, tasks_js_1.checkedTask);
         return this.calls.track((0, hooks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, all, async () => {
             if (atomic)
                 return this.batches.addAtomically(all);
@@ -65,7 +62,7 @@ class Producer {
      */
     async call(method, path, request) {
         if (/^(GET|DELETE)$/i.test(method) && Object.keys(request ?? {}).length)
-            this.calls.complain(`${method} takes its fields in the path, after a "?"`);
+            throw new TypeError(`${method} takes its fields in the path, after a "?"`);
         return this.calls.call(method, path.replace(/^\/?(v1\/)?/, ""), request);
     }
     /** Waits for the enqueues and other changes that have begun, and closes the connections. A program can also end without it. */
@@ -75,10 +72,10 @@ class Producer {
     }
 }
 exports.Producer = Producer;
-(0, options_js_1.limitArguments)(Producer.prototype, { queue: 2, enqueue: 1, enqueueMany: 2, call: 3, close: 0 }, (client) => client.calls);
+(0, options_js_1.limitArguments)(Producer.prototype, { queue: 2, enqueue: 1, enqueueMany: 2, call: 3, close: 0 });
 /** A logger that fails, at once or later, must not fail the work. */
 function harmless(logger) {
-    const write = async (level, message) => (logger[level] ?? logger.warn ?? console.warn).call(logger, message);
+    const write = async (level, message) => (logger[level] ?? logger.warn).call(logger, message);
     const at = (level) => (message) => void write(level, message).catch(() => undefined);
     return { warn: at("warn"), error: at("error") };
 }
@@ -97,14 +94,13 @@ exports.PRODUCER_OPTIONS = {
     token: options_js_1.TEXT,
     timeout: [(value) => typeof value === "number" && value > 0, "a number of milliseconds, above 0"],
     hooks: [(value) => Symbol.iterator in Object(value), "a list of objects with aroundEnqueue or aroundHandler"],
-    logger: (0, options_js_1.tolerated)([(value) => typeof Object(value).warn === "function", "an object with warn and error, such as console"]),
+    logger: [(value) => typeof Object(value).warn === "function", "an object with warn and error, such as console"],
 };
-/** @internal Checks the arguments of a client. The problems wait until it has its logger. */
+/** @internal */
 function clientOptions(given, rules) {
-    const problems = [], note = (problem) => problems.push(problem);
-    const [options] = (0, options_js_1.checkedArguments)("Client", given, 1, note);
+    const [options] = (0, options_js_1.checkedArguments)("Client", given, 1);
     if (options && typeof options !== "object")
         throw new TypeError('a client takes its options as an object, such as {servers: "10.0.0.1:8080"}');
-    return [(0, options_js_1.checked)("a client", options, rules, note, "refuse"), problems];
+    return (0, options_js_1.checked)("a client", options, rules);
 }
 exports.clientOptions = clientOptions;

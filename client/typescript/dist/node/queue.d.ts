@@ -37,7 +37,7 @@ export interface QueueStats {
     leased: number;
     delayed: number;
     dead: number;
-    /** The failed tasks among the delayed, ready and leased ones. Absent until all nodes have 0.6.0. */
+    /** The failed tasks among the delayed, ready and leased ones. Absent until the cluster has counted them. */
     retrying?: number;
     settings: QueueSettings;
 }

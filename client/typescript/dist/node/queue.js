@@ -18,7 +18,7 @@ class Queue {
     /** @internal */
     constructor(client, name, options) {
         this.client = client;
-        const { format = "json" } = (0, options_js_1.checked)("a queue", options, { format: (0, options_js_1.oneOf)("json", "text", "bytes") }, client.calls.complain);
+        const { format = "json" } = (0, options_js_1.checked)("a queue", options, { format: (0, options_js_1.oneOf)("json", "text", "bytes") });
         [this.name, this.format, this.path] = [(0, encoding_js_1.nameOf)("queue", name), format, `queues/${name}`];
     }
     /** Adds a task, and resolves when a majority of the nodes has it on disk. Calls that overlap share a request. */
@@ -36,10 +36,9 @@ class Queue {
         return task;
     }
     prepare(data, options) {
-        const { complain } = this.client.calls;
         if (prepared.has(Object(data)))
-            complain("a queue takes payloads; give tasks from queue.task() to client.enqueue or client.enqueueMany");
-        return { queue: this.name, payload: (0, encoding_js_1.encode)(data, this.format), options: (0, tasks_js_1.copyOf)(options, complain) };
+            throw new TypeError("a queue takes payloads; give tasks from queue.task() to client.enqueue or client.enqueueMany");
+        return { queue: this.name, payload: (0, encoding_js_1.encode)(data, this.format), options: (0, tasks_js_1.copyOf)(options) };
     }
     /** Waits until the task has ended, and returns its handler's result. Throws TaskFailed, ResultLost or NotDone. */
     async wait(task, options) {
@@ -110,7 +109,7 @@ class Queue {
         return this.client.calls.track(this.change(changes));
     }
     async change(changes) {
-        const calls = this.client.calls, { body, mask } = (0, settings_js_1.updateOf)(changes, calls.complain);
+        const calls = this.client.calls, { body, mask } = (0, settings_js_1.updateOf)(changes);
         const update = () => mask ? calls.call("PATCH", `${this.path}?update_mask=${mask}`, body) : calls.call("GET", this.path);
         const found = await unlessUnknown(update());
         if (found)
@@ -141,7 +140,7 @@ class Queue {
     }
 }
 exports.Queue = Queue;
-(0, options_js_1.limitArguments)(Queue.prototype, { enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1 }, (queue) => queue["client"].calls);
+(0, options_js_1.limitArguments)(Queue.prototype, { enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1 });
 async function unlessUnknown(call) {
     try {
         return await call;

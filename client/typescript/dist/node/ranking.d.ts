@@ -1,4 +1,4 @@
-/** The parts of a GetClusterStatusResponse that matter here. Nodes of older releases lack some. */
+/** The parts of a GetClusterStatusResponse that matter here. */
 export interface NodeStatus {
     cluster_id: string;
     node_id: number;

@@ -17,8 +17,8 @@ async function runNext(calls, queue, handler) {
     const { tasks: [leased] } = await calls.call("POST", `queues/${queue.name}/tasks:dequeue?payloads=text`, { lease_duration: (0, encoding_js_1.durationOf)("lease", LEASE), worker_id: "test", request_id: (0, ids_js_1.newId)() });
     if (!leased)
         return false;
-    const { hooks, calls: { logger, complain } } = queue["client"];
-    const attempt = new attempt_js_1.Attempt(leased, { queue: queue.name, format: queue.format, calls, logger, complain, report: () => undefined });
+    const { hooks, calls: { logger, warnOnce } } = queue["client"];
+    const attempt = new attempt_js_1.Attempt(leased, { queue: queue.name, format: queue.format, calls, logger, warnOnce, report: () => undefined });
     const limit = (0, encoding_js_1.millisecondsIn)(leased.time_limit), errors = [];
     const expire = () => attempt.abort(new Error(`task ${attempt.id} has exceeded its time limit of ${limit / 1000} s`));
     const timer = limit ? (0, timers_js_1.after)(limit, expire) : undefined;

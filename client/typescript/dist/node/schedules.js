@@ -15,11 +15,11 @@ class Schedules {
     }
     /** Replaces a schedule with this name, so a program can call it at each start. Returns the next tick, unless it is paused. */
     async set(name, task, options) {
-        const { cron, every, timeZone, missed = "latest", overlap = "allow" } = (0, options_js_1.checked)("a schedule", options, { cron: options_js_1.TEXT, every: options_js_1.TIME, timeZone: options_js_1.TEXT, missed: (0, options_js_1.tolerated)((0, options_js_1.oneOf)("skip", "latest", "all")), overlap: (0, options_js_1.tolerated)((0, options_js_1.oneOf)("allow", "skip")) }, this.calls.complain, "refuse");
+        const { cron, every, timeZone, missed = "latest", overlap = "allow" } = (0, options_js_1.checked)("a schedule", options, { cron: options_js_1.TEXT, every: options_js_1.TIME, timeZone: options_js_1.TEXT, missed: (0, options_js_1.oneOf)("skip", "latest", "all"), overlap: (0, options_js_1.oneOf)("allow", "skip") });
         if ((cron === undefined) === (every === undefined))
             throw new TypeError("a schedule needs either cron or every");
         const answer = await this.calls.call("POST", "schedules?replace=true", {
-            name: (0, encoding_js_1.nameOf)("schedule", name), queue: (0, tasks_js_1.checkedTask)(task, this.calls.complain).queue, task: (0, tasks_js_1.messageOf)(task), cron, time_zone: timeZone,
+            name: (0, encoding_js_1.nameOf)("schedule", name), queue: (0, tasks_js_1.checkedTask)(task).queue, task: (0, tasks_js_1.messageOf)(task), cron, time_zone: timeZone,
             every: every === undefined ? undefined : (0, encoding_js_1.durationOf)("every", every),
             missed: `MISSED_TICKS_${missed.toUpperCase()}`, overlap: `OVERLAP_${overlap.toUpperCase()}`,
         });
@@ -57,4 +57,4 @@ class Schedules {
     }
 }
 exports.Schedules = Schedules;
-(0, options_js_1.limitArguments)(Schedules.prototype, { set: 3, list: 0, pause: 1, resume: 1, run: 1, delete: 1 }, (schedules) => schedules["calls"]);
+(0, options_js_1.limitArguments)(Schedules.prototype, { set: 3, list: 0, pause: 1, resume: 1, run: 1, delete: 1 });

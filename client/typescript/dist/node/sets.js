@@ -19,8 +19,8 @@ class Sets {
     }
     /** Tasks join it with the option `set`. If the follow-up has that option too, this set is inside that one. A repeat has no effect. */
     async open(name, followUp, options) {
-        const { abandonAfter, countRedriven } = (0, options_js_1.checked)("a set", options, { abandonAfter: options_js_1.TIME, countRedriven: options_js_1.FLAG }, this.calls.complain);
-        const task = (0, tasks_js_1.checkedTask)(followUp, this.calls.complain);
+        const { abandonAfter, countRedriven } = (0, options_js_1.checked)("a set", options, { abandonAfter: options_js_1.TIME, countRedriven: options_js_1.FLAG });
+        const task = (0, tasks_js_1.checkedTask)(followUp);
         return this.calls.track((0, hooks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, [task], () => this.ask("POST", "sets", {
             name: (0, encoding_js_1.nameOf)("set", name), queue: task.queue, task: (0, tasks_js_1.messageOf)(task), count_redriven: countRedriven,
             abandon_after: abandonAfter === undefined ? undefined : (0, encoding_js_1.durationOf)("abandonAfter", abandonAfter),
@@ -59,7 +59,7 @@ class Sets {
     }
 }
 exports.Sets = Sets;
-(0, options_js_1.limitArguments)(Sets.prototype, { open: 3, close: 1, get: 1, list: 0, delete: 1, wait: 2 }, (sets) => sets["calls"]);
+(0, options_js_1.limitArguments)(Sets.prototype, { open: 3, close: 1, get: 1, list: 0, delete: 1, wait: 2 });
 function setIn(set) {
     return {
         name: set.name, state: (0, encoding_js_1.wordIn)(set.state), pending: Number(set.pending), done: Number(set.done),

@@ -12,8 +12,8 @@ function flagOf(name, value) {
 const TIME = { write: encoding_js_1.durationOf, read: encoding_js_1.millisecondsIn };
 const COUNT = { write: (name, value) => (0, encoding_js_1.countOf)(name, value), read: (value) => (0, encoding_js_1.exact)(String(value ?? 0)) };
 const RATE = {
-    write(name, rate, complain) {
-        (0, options_js_1.checked)(name, rate, { perSecond: options_js_1.CHECKED_LATER, burst: options_js_1.CHECKED_LATER }, complain);
+    write(name, rate) {
+        (0, options_js_1.checked)(name, rate, { perSecond: options_js_1.CHECKED_LATER, burst: options_js_1.CHECKED_LATER });
         if (!Number.isFinite(rate.perSecond))
             throw new TypeError(`${name} must look like {perSecond: 10}`);
         return { per_second: rate.perSecond, burst: (0, encoding_js_1.countOf)(`${name}.burst`, rate.burst ?? 0) };
@@ -33,14 +33,14 @@ const KINDS = {
 const apiNameOf = (name) => name === "dropExpired" ? "expiredTasks" : name;
 const fieldOf = (name) => apiNameOf(name).replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 /** @internal The body and the mask of an update. A null is left out of the body, which restores the default. */
-function updateOf(changes, complain) {
-    const all = { ...changes, ...(0, options_js_1.valuesOf)("configure", changes, Object.keys(KINDS), complain) };
+function updateOf(changes) {
+    const all = { ...changes, ...(0, options_js_1.valuesOf)("configure", changes, Object.keys(KINDS)) };
     const given = Object.entries(all).filter(([, value]) => value !== undefined), body = {};
     for (const [name, value] of given) {
         if (!Object.hasOwn(KINDS, name))
             throw new TypeError(`a queue has no setting ${name}; it has ${Object.keys(KINDS).join(", ")}`);
         if (value !== null)
-            body[fieldOf(name)] = KINDS[name].write(name, value, complain);
+            body[fieldOf(name)] = KINDS[name].write(name, value);
     }
     return { body, mask: given.map(([name]) => apiNameOf(name)).join(",") };
 }

@@ -1,5 +1,4 @@
 import { Calls } from "./calls.js";
-import { FilaError } from "./errors.js";
 import { Outcome, Report, Ticket } from "./keeper_messages.js";
 export declare const CALL_LEASES = 1000;
 export interface Lease extends Ticket {
@@ -12,8 +11,6 @@ export interface Lease extends Ticket {
     progress?: Report;
 }
 export declare function referenceTo(lease: Lease, progress?: Report): object;
-/** Older nodes refuse fields that they don't know. Takes such a field out of the request, and returns whether there was one. */
-export declare function withoutUnknownField(request: object, error: FilaError): boolean;
 export declare class Settler {
     private readonly calls;
     private readonly queue;

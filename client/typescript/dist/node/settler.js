@@ -1,10 +1,9 @@
 "use strict";
 // Tells the cluster how attempts have ended. It repeats each call for as long as no node answers.
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.Settler = exports.withoutUnknownField = exports.referenceTo = exports.CALL_LEASES = void 0;
+exports.Settler = exports.referenceTo = exports.CALL_LEASES = void 0;
 const node_events_1 = require("node:events");
 const encoding_js_1 = require("./encoding.js");
-const errors_js_1 = require("./errors.js");
 const keeper_messages_js_1 = require("./keeper_messages.js");
 const policy_js_1 = require("./policy.js");
 const timers_js_1 = require("./timers.js");
@@ -15,17 +14,10 @@ const OTHER_CALLS = 16; // each takes a connection
 const UNSETTLED_MOST = 5000;
 const CALL_TIMEOUT = 5000;
 const REFUSED_DELAY = 10000;
-const NEWER_FIELDS = ["stack_trace", "backoff", "prefetch"];
 function referenceTo(lease, progress) {
     return { task_id: lease.id, lease_token: lease.token, progress };
 }
 exports.referenceTo = referenceTo;
-/** Older nodes refuse fields that they don't know. Takes such a field out of the request, and returns whether there was one. */
-function withoutUnknownField(request, error) {
-    const field = NEWER_FIELDS.find((name) => error.code === "INVALID_ARGUMENT" && Reflect.get(request, name) && error.message.includes(name));
-    return field !== undefined && Reflect.deleteProperty(request, field);
-}
-exports.withoutUnknownField = withoutUnknownField;
 class Settler {
     constructor(calls, queue, leases, stopping) {
         this.calls = calls;
@@ -186,14 +178,10 @@ class Settler {
                 if (this.givenUp.signal.aborted)
                     return [];
                 const { message, temporary } = error;
-                if (temporary || withoutUnknownField(request, error))
+                if (temporary)
                     continue;
-                if (request.snooze && (0, errors_js_1.hasReason)(error, "UPGRADE_NEEDED"))
-                    request.snooze = request.whole_group = undefined;
-                else {
-                    this.calls.logger.error(`fila: ${leases.length} tasks of queue ${this.queue} stay leased: ${message}`);
-                    break;
-                }
+                this.calls.logger.error(`fila: ${leases.length} tasks of queue ${this.queue} stay leased: ${message}`);
+                break;
             }
         }
         this.ended(leases, results);

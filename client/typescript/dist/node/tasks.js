@@ -36,18 +36,17 @@ const FIELDS = {
 };
 const NAMES = Object.keys(FIELDS);
 /** @internal Hooks can still change them, so messageOf checks their names and values. */
-function copyOf(given, complain) {
-    const options = given ? (0, options_js_1.valuesOf)("a task", given, NAMES, complain) : {};
+function copyOf(given) {
+    const options = (0, options_js_1.valuesOf)("a task", given, NAMES);
     for (const name in options)
         if (typeof options[name] === "function" && !Object.hasOwn(Object(given), name))
             delete options[name];
-    if (options.headers && Symbol.iterator in Object(options.headers))
+    const { headers } = options;
+    if (headers && ((0, options_js_1.tagOf)(headers) !== "Object" || Symbol.iterator in Object(headers)))
         throw new TypeError("headers must be a plain object");
-    if (options.headers && (0, options_js_1.tagOf)(options.headers) !== "Object")
-        complain("headers must be a plain object");
     if (options.at && (0, options_js_1.tagOf)(options.at) === "Date")
         options.at = new Date(Number(options.at));
-    return Object.assign(options, { headers: { ...options.headers } });
+    return Object.assign(options, { headers: { ...headers } });
 }
 exports.copyOf = copyOf;
 /** @internal Array.from would take a string apart, and find nothing in a promise or a single item. */
@@ -74,13 +73,13 @@ function messageOf(task) {
 }
 exports.messageOf = messageOf;
 /** @internal Returns a copy, so that the caller and the hooks don't see each other's later changes. */
-function checkedTask(task, complain) {
+function checkedTask(task) {
     if (typeof task?.queue !== "string" || !task.options)
         throw new TypeError("a task must come from queue.task()");
     const stray = Object.keys(task).find((name) => name !== "queue" && name !== "payload" && name !== "options");
     if (stray)
-        complain(`the field ${stray} of a task is ignored; give its options to queue.task()`);
+        throw new TypeError(`a task has no field ${stray}; give its options to queue.task()`);
     const { queue, payload, options } = task;
-    return { ...task, queue, payload: ArrayBuffer.isView(payload) ? new Uint8Array(payload) : payload, options: copyOf(options, complain) };
+    return { queue, payload: ArrayBuffer.isView(payload) ? new Uint8Array(payload) : payload, options: copyOf(options) };
 }
 exports.checkedTask = checkedTask;

@@ -31,7 +31,7 @@ class TestNode {
     /** Resolves when the node can serve. */
     static async start(options) {
         const rules = { filad: options_js_1.TEXT, image: options_js_1.TEXT, flags: WORDS, hooks: producer_js_1.PRODUCER_OPTIONS.hooks };
-        const { filad, image, flags = [], hooks } = (0, options_js_1.checked)("a test node", options, rules, refuse, "refuse");
+        const { filad, image, flags = [], hooks } = (0, options_js_1.checked)("a test node", options, rules);
         for (let starts = 1;; starts++) {
             const id = (0, node_crypto_1.randomInt)(1000, 1000000); // shows that the node at the port is ours
             const node = await throwaway_js_1.Throwaway.start(filad, image, [...flags, "--id", String(id)]);
@@ -74,7 +74,7 @@ class TestNode {
         const all = [workers].flat();
         if (!all.length || !all.every((each) => each?.handler))
             throw new TypeError("runTasks takes worker(queue, handler), or a list of those");
-        const { delayed } = (0, options_js_1.checked)("runTasks", options, { delayed: options_js_1.FLAG }, refuse, "refuse");
+        const { delayed } = (0, options_js_1.checked)("runTasks", options, { delayed: options_js_1.FLAG });
         for (const { queue } of delayed ? all : []) {
             for (let page_token = ""; page_token !== undefined;) {
                 const page = await this.call("POST", `queues/${queue.name}/tasks:run`, { selection: { filter: {}, page_token } });
@@ -140,7 +140,4 @@ async function clusterLedBy(id, address) {
     const status = await client.call("GET", "cluster").catch(() => undefined);
     await client.close();
     return status?.leader_id === id ? status.cluster_id : undefined;
-}
-function refuse(problem) {
-    throw new TypeError(problem);
 }

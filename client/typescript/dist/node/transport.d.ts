@@ -28,7 +28,7 @@ export interface Transport {
     /** Closes the connections to this node, or to all. */
     drop(url?: string): void;
 }
-export declare const LIBRARY = "fila-typescript/0.6.0";
+export declare const LIBRARY: string;
 export declare function headersOf(request: Request, token: string): Record<string, string>;
 /** The error leaves it out. */
 export declare function checkedToken(text: string): string;

@@ -3,7 +3,8 @@
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.parsed = exports.urlsOf = exports.checkedToken = exports.headersOf = exports.LIBRARY = void 0;
 const errors_js_1 = require("./errors.js");
-exports.LIBRARY = "fila-typescript/0.6.0";
+const version_js_1 = require("./version.js");
+exports.LIBRARY = `fila-typescript/${version_js_1.VERSION}`;
 function headersOf(request, token) {
     const headers = { "user-agent": exports.LIBRARY };
     if (request.body !== undefined)

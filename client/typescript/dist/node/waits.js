@@ -14,8 +14,7 @@ const CROWD = 2; // more for each other wait with a timeout, whose calls can be 
 let waits = 0;
 /** `wait` gets the time at which it should give up by itself. */
 async function waitFor(calls, what, options, wait) {
-    const { timeout: given = Infinity, signal } = (0, options_js_1.checked)("a wait", options, { timeout: (0, options_js_1.tolerated)(options_js_1.TIME), signal: options_js_1.SIGNAL }, calls.complain);
-    const timeout = Number(given);
+    const { timeout = Infinity, signal } = (0, options_js_1.checked)("a wait", options, { timeout: options_js_1.TIME, signal: options_js_1.SIGNAL });
     if (!(timeout < 2 ** 31))
         return wait((0, timers_js_1.now)() + timeout, signal);
     signal?.throwIfAborted();

@@ -52,14 +52,14 @@ class Worker {
         this.end = () => undefined;
         if (typeof handler !== "function" || /Generator/.test(handler.constructor.name))
             throw new TypeError("the handler must be a function, and no generator");
-        this.options = (0, options_js_1.checked)("a worker", options, OPTIONS, client.calls.complain, "refuse");
+        this.options = (0, options_js_1.checked)("a worker", options, OPTIONS);
         if (client.isClosed)
             throw (0, cluster_js_1.closed)();
         const { concurrency = 1, lease, prefetch, stuck = 30000, backoff, signal } = this.options;
         [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new reserve_js_1.Reserve(prefetch, concurrency)];
-        const { logger, complain, timeout } = client.calls;
+        const { logger, warnOnce, timeout } = client.calls;
         this.surroundings = {
-            queue: name, format, calls: client.calls, logger, complain, backoff,
+            queue: name, format, calls: client.calls, logger, warnOnce, backoff,
             report: (token, progress) => this.send({ kind: "progress", token, progress }),
         };
         this.done = new Promise((resolve, reject) => this.end = () => {
@@ -284,7 +284,7 @@ class Worker {
     }
 }
 exports.Worker = Worker;
-(0, options_js_1.limitArguments)(Worker.prototype, { stop: 0 }, (worker) => worker["client"].calls);
+(0, options_js_1.limitArguments)(Worker.prototype, { stop: 0 });
 /** @internal Calls the handler inside the hooks. */
 async function runHandler(attempt, handler, hooks, logger) {
     const outer = hooks.filter((hook) => hook.aroundHandler);

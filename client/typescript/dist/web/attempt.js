@@ -23,10 +23,10 @@ export class Attempt {
             this.checkpoint = checkpointOf({ checkpoint_text: text });
             return (this.#checkpoints ??= new Checkpoints(this.#around.calls, this.queue, this.#leased, this.signal)).save(text);
         };
-        this.progress = (done, total = 0, note = "", ...more) => {
+        this.progress = (done, total = 0, note = "") => {
             try {
                 this.#report = { done: stepsOf(done), total: stepsOf(total), note: forPeople(String(note ?? ""), NOTE_MOST) };
-                if (more.length || [done, total].some((each) => typeof each !== "number" && Number.isNaN(Number(each))))
+                if ([done, total].some((each) => typeof each !== "number" && Number.isNaN(Number(each))))
                     this.warnOfProgress();
             }
             catch {
@@ -46,7 +46,7 @@ export class Attempt {
         this.addNext = (...tasks) => {
             if (this.#isOver)
                 throw new TypeError("addNext() comes too late: the handler has ended");
-            this.#next.push(...tasks.map((task) => checkedTask(task, this.#around.complain)));
+            this.#next.push(...tasks.map(checkedTask));
         };
         [this.#leased, this.#around] = [leased, around];
         this.queue = around.queue;
@@ -129,10 +129,9 @@ export class Attempt {
     failed(thrown) {
         const stop = this.stopping && !isChosen(thrown) ? this.stoppingSignal.reason : undefined;
         const error = stop && familyOf(thrown).includes(stop) ? stop : thrown;
-        const mistake = mistakes.get(error);
-        if (mistake)
-            this.#around.complain(mistake);
         const chosen = isChosen(error);
+        if (chosen && mistakes.has(error))
+            this.#around.warnOnce(error.name, `fila: ${mistakes.get(error)} (logged only once)`);
         const reason = forPeople(chosen && error.message ? String(error.message) : summaryOf(error), REASON_MOST);
         if (error instanceof Snooze) {
             const { delay } = this.delayOf(() => error.delay, this.attempt + this.snoozes);
@@ -149,7 +148,7 @@ export class Attempt {
         return { kind: "failed", token: this.#leased.lease_token, progress: this.#report, nack, unbegun: [] };
     }
     warnOfProgress() {
-        this.#around.complain("task.progress() takes two numbers and a note, and leaves out anything else");
+        this.#around.warnOnce("progress", "fila: task.progress() takes two numbers and a note (logged only once)");
     }
     resultOf(value) {
         let problem;

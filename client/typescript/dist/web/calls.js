@@ -28,7 +28,6 @@ export class Calls {
             this.warnedOf.add(reason);
             this.logger.warn(text);
         };
-        this.complain = (problem) => this.warnOnce(problem, `fila: ${problem} (logged only once)`);
     }
     call(method, path, request, options = {}) {
         const kind = options.isPoll ? "poll" : method === "GET" || isWait(path) ? "look" : "change";

@@ -49,9 +49,6 @@ export class Checkpoints {
             }
             catch (caught) {
                 const error = caught;
-                if (error.code === "INVALID_ARGUMENT" && error.message.includes("checkpoint_")) {
-                    throw new FilaError("Checkpoints need version 0.6.0 on all nodes", "FAILED_PRECONDITION", { reason: "UPGRADE_NEEDED" });
-                }
                 if (!error.temporary || this.over.aborted)
                     throw error;
             }

@@ -1,5 +1,5 @@
 import { shareAmongCopies } from "./errors.js";
-import { checked, CHECKED_LATER, checkedArguments, FLAG, isPlain, tagOf } from "./options.js";
+import { checked, CHECKED_LATER, FLAG, isPlain, tagOf } from "./options.js";
 const TIMESTAMP_LEAST = 1e12;
 export const mistakes = new WeakMap();
 export class Retry extends Error {
@@ -7,7 +7,7 @@ export class Retry extends Error {
         super(reason, withCause(options));
         this.delay = delay;
         this.name = "Retry";
-        check(this, [...arguments], 3);
+        noteMistake(this, options, {}, delay, reason);
     }
 }
 export class Snooze extends Error {
@@ -15,27 +15,30 @@ export class Snooze extends Error {
         super(reason, withCause(options));
         this.delay = delay;
         this.name = "Snooze";
-        check(this, [...arguments], 3, { wholeGroup: FLAG });
+        noteMistake(this, options, { wholeGroup: FLAG }, delay, reason);
         if (delay > TIMESTAMP_LEAST && delay < Infinity)
             throw new RangeError("Snooze takes milliseconds from now, not a timestamp");
-        this.wholeGroup = options?.wholeGroup ?? false;
+        this.wholeGroup = Boolean(options?.wholeGroup);
     }
 }
 export class Reject extends Error {
     constructor(reason, options) {
         super(reason, withCause(options));
         this.name = "Reject";
-        check(this, [...arguments], 2);
+        noteMistake(this, options, {});
     }
 }
 shareAmongCopies({ Retry, Snooze, Reject });
 function withCause(options) {
     return tagOf(options) === "Error" || options instanceof Error ? { cause: options } : options;
 }
-function check(error, given, most, rules = {}) {
-    const note = (problem) => mistakes.set(error, problem), [delay, reason] = error instanceof Reject ? [] : given;
-    checkedArguments(error.name, given, most, note);
-    checked(error.name, withCause(given[most - 1]), { ...rules, cause: CHECKED_LATER }, note);
+function noteMistake(verdict, options, rules, delay, reason) {
+    try {
+        checked(verdict.name, withCause(options), { ...rules, cause: CHECKED_LATER });
+    }
+    catch (error) {
+        mistakes.set(verdict, error.message);
+    }
     if (typeof (delay ?? 0) !== "number" || isPlain(reason))
-        note(`${error.name} takes a number of milliseconds, a reason, and then options`);
+        mistakes.set(verdict, `${verdict.name} takes a number of milliseconds, a reason, and then options`);
 }

@@ -5,9 +5,9 @@ import { checkedToken, headersOf, urlsOf } from "./transport.js";
 export * from "./common.js";
 export class Client extends Producer {
     constructor(...given) {
-        const [options, problems] = clientOptions(given, { ...PRODUCER_OPTIONS, fetch: FUNCTION });
+        const options = clientOptions(given, { ...PRODUCER_OPTIONS, fetch: FUNCTION });
         const urls = urlsOf(options.servers ?? [], false);
-        super(urls, transportOf(options.fetch, checkedToken(options.token ?? "")), { discover: false, lasting: false }, options, problems);
+        super(urls, transportOf(options.fetch, checkedToken(options.token ?? "")), { discover: false, lasting: false }, options);
     }
 }
 function transportOf(given, token) {

@@ -13,11 +13,11 @@ const CLIENT_OPTIONS = {
 };
 export class Client extends Producer {
     constructor(...given) {
-        const [options, problems] = clientOptions(given, CLIENT_OPTIONS);
+        const options = clientOptions(given, CLIENT_OPTIONS);
         if (options.token !== undefined && options.tokenFile)
-            problems.push("a client with both token and tokenFile sends token");
+            throw new TypeError("token can't be used together with tokenFile");
         const connection = connectionOf(options);
-        super(connection.urls, new NodeTransport(connection.files), { discover: connection.discover, lasting: true }, options, problems);
+        super(connection.urls, new NodeTransport(connection.files), { discover: connection.discover, lasting: true }, options);
         this.workers = new Set();
         this.isClosed = false;
         this.connection = connection;
@@ -31,14 +31,14 @@ export class Client extends Producer {
         return super.close();
     }
 }
-limitArguments(Client.prototype, { queue: 2, close: 0 }, (client) => client.calls);
+limitArguments(Client.prototype, { queue: 2, close: 0 });
 export class Queue extends PlainQueue {
     work(handler, options = {}) {
         const client = this.client;
         return new Worker(client, this, handler, options);
     }
 }
-limitArguments(Queue.prototype, { work: 2 }, (queue) => queue["client"].calls);
+limitArguments(Queue.prototype, { work: 2 });
 function connectionOf(options) {
     const env = process.env;
     const { tlsCa = env.FILA_CLIENT_TLS_CA, tlsCert = env.FILA_CLIENT_TLS_CERT, tlsKey = env.FILA_CLIENT_TLS_KEY, token, tokenFile = token === undefined ? env.FILA_CLIENT_TOKEN_FILE : undefined, servers = env.FILA_HTTP_SERVERS || LOCAL_SERVERS, } = options;

@@ -7,14 +7,13 @@ import { durationOf, millisecondsIn } from "./encoding.js";
 import { newId } from "./ids.js";
 import { claim, isClaimed, sharedCells, sharedNow } from "./keeper_messages.js";
 import { patienceOf, waitMost } from "./policy.js";
-import { CALL_LEASES, referenceTo, Settler, withoutUnknownField } from "./settler.js";
+import { CALL_LEASES, referenceTo, Settler } from "./settler.js";
 import { now, sleep } from "./timers.js";
 import { LIBRARY } from "./transport.js";
 const WAIT = 10000;
 const HOST_BYTES = 117;
 const TICK = 100;
 const REPORT_INTERVAL = 1000;
-const SHORTEST_LEASE = 1000, USUAL_LEASE = 30000;
 export class Keeper {
     constructor(settings, cluster, transport, tell) {
         this.settings = settings;
@@ -25,7 +24,7 @@ export class Keeper {
         this.outcomes = [];
         this.stopping = new AbortController();
         this.timer = setInterval(() => this.tick(), TICK);
-        this.lease = USUAL_LEASE;
+        this.lease = 0;
         this.isExtending = false;
         this.reportedAt = -Infinity;
         const host = hostName();
@@ -112,8 +111,6 @@ export class Keeper {
                 return this.hold(tasks, isDoubtful ? began : now());
             }
             catch (error) {
-                if (withoutUnknownField(request, error))
-                    continue;
                 if (signal.aborted || !error.temporary)
                     throw error;
                 this.calls.logger.warn(`fila: no tasks from queue ${this.settings.queue}: ${error.message}`);
@@ -122,10 +119,9 @@ export class Keeper {
         }
     }
     hold(tasks, leasedAt) {
-        const known = this.settings.lease ?? millisecondsIn(tasks[0]?.lease_duration), claims = sharedCells(tasks.length);
         if (tasks.length)
-            this.lease = known || USUAL_LEASE;
-        const due = leasedAt + (known || SHORTEST_LEASE) / 3, until = now() + this.lease;
+            this.lease = this.settings.lease ?? millisecondsIn(tasks[0].lease_duration);
+        const due = leasedAt + this.lease / 3, until = now() + this.lease, claims = sharedCells(tasks.length);
         const beginBy = now() + waitMost(patienceOf(tasks), this.settings.prefetch);
         tasks.forEach(({ task_id: id, lease_token: token }, index) => this.leases.set(token, { id, token, claims, index, beginBy, due, until, isSettling: false }));
         return { tasks, claims, at: sharedNow() };

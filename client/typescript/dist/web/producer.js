@@ -3,23 +3,20 @@ import { Calls } from "./calls.js";
 import { Cluster } from "./cluster.js";
 import { BatchError } from "./errors.js";
 import { aroundEnqueue } from "./hooks.js";
-import { checked, checkedArguments, FLAG, limitArguments, tagOf, TEXT, tolerated } from "./options.js";
+import { checked, checkedArguments, FLAG, limitArguments, tagOf, TEXT } from "./options.js";
 import { Queue } from "./queue.js";
 import { Schedules } from "./schedules.js";
 import { Sets } from "./sets.js";
 import { checkedTask, listOf } from "./tasks.js";
 const HOOK_METHODS = ["aroundEnqueue", "aroundHandler"];
 export class Producer {
-    constructor(urls, transport, habits, options, problems) {
+    constructor(urls, transport, habits, options) {
         this.waits = 0;
         const { timeout = 30000, hooks = [], logger = console } = options;
+        this.hooks = [...hooks];
+        if (!this.hooks.every(isHook))
+            throw new TypeError("a hook must be an object with the method aroundEnqueue, aroundHandler or both");
         this.calls = new Calls(new Cluster(urls, transport, habits), transport, timeout, harmless(logger));
-        const given = [...hooks];
-        this.hooks = given.filter(Boolean);
-        if (!given.every(isHook))
-            this.calls.complain("a hook must be an object with aroundEnqueue or aroundHandler; anything else is ignored");
-        for (const problem of problems)
-            this.calls.complain(problem);
         this.batches = new Batches(this.calls);
         this.sets = new Sets(this.calls, this.hooks);
         this.schedules = new Schedules(this.calls);
@@ -28,13 +25,13 @@ export class Producer {
         return new Queue(this, name, options);
     }
     async enqueue(task) {
-        task = checkedTask(task, this.calls.complain);
+        task = checkedTask(task);
         const add = () => this.batches.add(task);
         return this.calls.track(this.hooks.length ? aroundEnqueue(this.hooks, this.calls.logger, [task], add) : add());
     }
     async enqueueMany(tasks, options) {
-        const { complain } = this.calls, { atomic } = checked("client.enqueueMany", options, { atomic: FLAG }, complain);
-        const all = listOf(tasks, (task) => checkedTask(task, complain));
+        const { atomic } = checked("client.enqueueMany", options, { atomic: FLAG });
+        const all = listOf(tasks, checkedTask);
         return this.calls.track(aroundEnqueue(this.hooks, this.calls.logger, all, async () => {
             if (atomic)
                 return this.batches.addAtomically(all);
@@ -46,7 +43,7 @@ export class Producer {
     }
     async call(method, path, request) {
         if (/^(GET|DELETE)$/i.test(method) && Object.keys(request ?? {}).length)
-            this.calls.complain(`${method} takes its fields in the path, after a "?"`);
+            throw new TypeError(`${method} takes its fields in the path, after a "?"`);
         return this.calls.call(method, path.replace(/^\/?(v1\/)?/, ""), request);
     }
     async close() {
@@ -54,9 +51,9 @@ export class Producer {
         this.calls.cluster.close();
     }
 }
-limitArguments(Producer.prototype, { queue: 2, enqueue: 1, enqueueMany: 2, call: 3, close: 0 }, (client) => client.calls);
+limitArguments(Producer.prototype, { queue: 2, enqueue: 1, enqueueMany: 2, call: 3, close: 0 });
 function harmless(logger) {
-    const write = async (level, message) => (logger[level] ?? logger.warn ?? console.warn).call(logger, message);
+    const write = async (level, message) => (logger[level] ?? logger.warn).call(logger, message);
     const at = (level) => (message) => void write(level, message).catch(() => undefined);
     return { warn: at("warn"), error: at("error") };
 }
@@ -73,12 +70,11 @@ export const PRODUCER_OPTIONS = {
     token: TEXT,
     timeout: [(value) => typeof value === "number" && value > 0, "a number of milliseconds, above 0"],
     hooks: [(value) => Symbol.iterator in Object(value), "a list of objects with aroundEnqueue or aroundHandler"],
-    logger: tolerated([(value) => typeof Object(value).warn === "function", "an object with warn and error, such as console"]),
+    logger: [(value) => typeof Object(value).warn === "function", "an object with warn and error, such as console"],
 };
 export function clientOptions(given, rules) {
-    const problems = [], note = (problem) => problems.push(problem);
-    const [options] = checkedArguments("Client", given, 1, note);
+    const [options] = checkedArguments("Client", given, 1);
     if (options && typeof options !== "object")
         throw new TypeError('a client takes its options as an object, such as {servers: "10.0.0.1:8080"}');
-    return [checked("a client", options, rules, note, "refuse"), problems];
+    return checked("a client", options, rules);
 }

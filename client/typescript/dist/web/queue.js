@@ -13,7 +13,7 @@ const CALL_IDS = 1000;
 export class Queue {
     constructor(client, name, options) {
         this.client = client;
-        const { format = "json" } = checked("a queue", options, { format: oneOf("json", "text", "bytes") }, client.calls.complain);
+        const { format = "json" } = checked("a queue", options, { format: oneOf("json", "text", "bytes") });
         [this.name, this.format, this.path] = [nameOf("queue", name), format, `queues/${name}`];
     }
     async enqueue(data, options) {
@@ -28,10 +28,9 @@ export class Queue {
         return task;
     }
     prepare(data, options) {
-        const { complain } = this.client.calls;
         if (prepared.has(Object(data)))
-            complain("a queue takes payloads; give tasks from queue.task() to client.enqueue or client.enqueueMany");
-        return { queue: this.name, payload: encode(data, this.format), options: copyOf(options, complain) };
+            throw new TypeError("a queue takes payloads; give tasks from queue.task() to client.enqueue or client.enqueueMany");
+        return { queue: this.name, payload: encode(data, this.format), options: copyOf(options) };
     }
     async wait(task, options) {
         const id = this.idOf(task), client = this.client;
@@ -97,7 +96,7 @@ export class Queue {
         return this.client.calls.track(this.change(changes));
     }
     async change(changes) {
-        const calls = this.client.calls, { body, mask } = updateOf(changes, calls.complain);
+        const calls = this.client.calls, { body, mask } = updateOf(changes);
         const update = () => mask ? calls.call("PATCH", `${this.path}?update_mask=${mask}`, body) : calls.call("GET", this.path);
         const found = await unlessUnknown(update());
         if (found)
@@ -127,7 +126,7 @@ export class Queue {
         }
     }
 }
-limitArguments(Queue.prototype, { enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1 }, (queue) => queue["client"].calls);
+limitArguments(Queue.prototype, { enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1 });
 async function unlessUnknown(call) {
     try {
         return await call;

@@ -12,8 +12,8 @@ export async function runNext(calls, queue, handler) {
     const { tasks: [leased] } = await calls.call("POST", `queues/${queue.name}/tasks:dequeue?payloads=text`, { lease_duration: durationOf("lease", LEASE), worker_id: "test", request_id: newId() });
     if (!leased)
         return false;
-    const { hooks, calls: { logger, complain } } = queue["client"];
-    const attempt = new Attempt(leased, { queue: queue.name, format: queue.format, calls, logger, complain, report: () => undefined });
+    const { hooks, calls: { logger, warnOnce } } = queue["client"];
+    const attempt = new Attempt(leased, { queue: queue.name, format: queue.format, calls, logger, warnOnce, report: () => undefined });
     const limit = millisecondsIn(leased.time_limit), errors = [];
     const expire = () => attempt.abort(new Error(`task ${attempt.id} has exceeded its time limit of ${limit / 1000} s`));
     const timer = limit ? after(limit, expire) : undefined;

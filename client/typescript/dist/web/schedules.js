@@ -1,18 +1,18 @@
 import { listAll, remove } from "./calls.js";
 import { dateIn, durationOf, millisecondsIn, nameOf, wordIn } from "./encoding.js";
 import { newId } from "./ids.js";
-import { checked, limitArguments, oneOf, TEXT, TIME, tolerated } from "./options.js";
+import { checked, limitArguments, oneOf, TEXT, TIME } from "./options.js";
 import { checkedTask, messageOf } from "./tasks.js";
 export class Schedules {
     constructor(calls) {
         this.calls = calls;
     }
     async set(name, task, options) {
-        const { cron, every, timeZone, missed = "latest", overlap = "allow" } = checked("a schedule", options, { cron: TEXT, every: TIME, timeZone: TEXT, missed: tolerated(oneOf("skip", "latest", "all")), overlap: tolerated(oneOf("allow", "skip")) }, this.calls.complain, "refuse");
+        const { cron, every, timeZone, missed = "latest", overlap = "allow" } = checked("a schedule", options, { cron: TEXT, every: TIME, timeZone: TEXT, missed: oneOf("skip", "latest", "all"), overlap: oneOf("allow", "skip") });
         if ((cron === undefined) === (every === undefined))
             throw new TypeError("a schedule needs either cron or every");
         const answer = await this.calls.call("POST", "schedules?replace=true", {
-            name: nameOf("schedule", name), queue: checkedTask(task, this.calls.complain).queue, task: messageOf(task), cron, time_zone: timeZone,
+            name: nameOf("schedule", name), queue: checkedTask(task).queue, task: messageOf(task), cron, time_zone: timeZone,
             every: every === undefined ? undefined : durationOf("every", every),
             missed: `MISSED_TICKS_${missed.toUpperCase()}`, overlap: `OVERLAP_${overlap.toUpperCase()}`,
         });
@@ -46,4 +46,4 @@ export class Schedules {
         return remove(this.calls, `schedules/${nameOf("schedule", name)}`);
     }
 }
-limitArguments(Schedules.prototype, { set: 3, list: 0, pause: 1, resume: 1, run: 1, delete: 1 }, (schedules) => schedules["calls"]);
+limitArguments(Schedules.prototype, { set: 3, list: 0, pause: 1, resume: 1, run: 1, delete: 1 });

@@ -13,8 +13,8 @@ export class Sets {
         this.hooks = hooks;
     }
     async open(name, followUp, options) {
-        const { abandonAfter, countRedriven } = checked("a set", options, { abandonAfter: TIME, countRedriven: FLAG }, this.calls.complain);
-        const task = checkedTask(followUp, this.calls.complain);
+        const { abandonAfter, countRedriven } = checked("a set", options, { abandonAfter: TIME, countRedriven: FLAG });
+        const task = checkedTask(followUp);
         return this.calls.track(aroundEnqueue(this.hooks, this.calls.logger, [task], () => this.ask("POST", "sets", {
             name: nameOf("set", name), queue: task.queue, task: messageOf(task), count_redriven: countRedriven,
             abandon_after: abandonAfter === undefined ? undefined : durationOf("abandonAfter", abandonAfter),
@@ -48,7 +48,7 @@ export class Sets {
         return setIn((await this.calls.call(method, path, request, options)).set);
     }
 }
-limitArguments(Sets.prototype, { open: 3, close: 1, get: 1, list: 0, delete: 1, wait: 2 }, (sets) => sets["calls"]);
+limitArguments(Sets.prototype, { open: 3, close: 1, get: 1, list: 0, delete: 1, wait: 2 });
 function setIn(set) {
     return {
         name: set.name, state: wordIn(set.state), pending: Number(set.pending), done: Number(set.done),

@@ -8,8 +8,8 @@ function flagOf(name, value) {
 const TIME = { write: durationOf, read: millisecondsIn };
 const COUNT = { write: (name, value) => countOf(name, value), read: (value) => exact(String(value ?? 0)) };
 const RATE = {
-    write(name, rate, complain) {
-        checked(name, rate, { perSecond: CHECKED_LATER, burst: CHECKED_LATER }, complain);
+    write(name, rate) {
+        checked(name, rate, { perSecond: CHECKED_LATER, burst: CHECKED_LATER });
         if (!Number.isFinite(rate.perSecond))
             throw new TypeError(`${name} must look like {perSecond: 10}`);
         return { per_second: rate.perSecond, burst: countOf(`${name}.burst`, rate.burst ?? 0) };
@@ -28,14 +28,14 @@ const KINDS = {
 };
 const apiNameOf = (name) => name === "dropExpired" ? "expiredTasks" : name;
 const fieldOf = (name) => apiNameOf(name).replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
-export function updateOf(changes, complain) {
-    const all = { ...changes, ...valuesOf("configure", changes, Object.keys(KINDS), complain) };
+export function updateOf(changes) {
+    const all = { ...changes, ...valuesOf("configure", changes, Object.keys(KINDS)) };
     const given = Object.entries(all).filter(([, value]) => value !== undefined), body = {};
     for (const [name, value] of given) {
         if (!Object.hasOwn(KINDS, name))
             throw new TypeError(`a queue has no setting ${name}; it has ${Object.keys(KINDS).join(", ")}`);
         if (value !== null)
-            body[fieldOf(name)] = KINDS[name].write(name, value, complain);
+            body[fieldOf(name)] = KINDS[name].write(name, value);
     }
     return { body, mask: given.map(([name]) => apiNameOf(name)).join(",") };
 }

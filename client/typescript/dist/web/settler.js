@@ -1,6 +1,5 @@
 import { setMaxListeners } from "node:events";
 import { durationOf, forPeople } from "./encoding.js";
-import { hasReason } from "./errors.js";
 import { NEXT_REFUSED } from "./keeper_messages.js";
 import { afterRefusal, TIDY_UP } from "./policy.js";
 import { after, cancel } from "./timers.js";
@@ -11,13 +10,8 @@ const OTHER_CALLS = 16;
 const UNSETTLED_MOST = 5000;
 const CALL_TIMEOUT = 5000;
 const REFUSED_DELAY = 10000;
-const NEWER_FIELDS = ["stack_trace", "backoff", "prefetch"];
 export function referenceTo(lease, progress) {
     return { task_id: lease.id, lease_token: lease.token, progress };
-}
-export function withoutUnknownField(request, error) {
-    const field = NEWER_FIELDS.find((name) => error.code === "INVALID_ARGUMENT" && Reflect.get(request, name) && error.message.includes(name));
-    return field !== undefined && Reflect.deleteProperty(request, field);
 }
 export class Settler {
     constructor(calls, queue, leases, stopping) {
@@ -171,14 +165,10 @@ export class Settler {
                 if (this.givenUp.signal.aborted)
                     return [];
                 const { message, temporary } = error;
-                if (temporary || withoutUnknownField(request, error))
+                if (temporary)
                     continue;
-                if (request.snooze && hasReason(error, "UPGRADE_NEEDED"))
-                    request.snooze = request.whole_group = undefined;
-                else {
-                    this.calls.logger.error(`fila: ${leases.length} tasks of queue ${this.queue} stay leased: ${message}`);
-                    break;
-                }
+                this.calls.logger.error(`fila: ${leases.length} tasks of queue ${this.queue} stay leased: ${message}`);
+                break;
             }
         }
         this.ended(leases, results);

@@ -28,18 +28,17 @@ const FIELDS = {
     traceparent: ["traceparent", exactText], tracestate: ["tracestate", exactText],
 };
 const NAMES = Object.keys(FIELDS);
-export function copyOf(given, complain) {
-    const options = given ? valuesOf("a task", given, NAMES, complain) : {};
+export function copyOf(given) {
+    const options = valuesOf("a task", given, NAMES);
     for (const name in options)
         if (typeof options[name] === "function" && !Object.hasOwn(Object(given), name))
             delete options[name];
-    if (options.headers && Symbol.iterator in Object(options.headers))
+    const { headers } = options;
+    if (headers && (tagOf(headers) !== "Object" || Symbol.iterator in Object(headers)))
         throw new TypeError("headers must be a plain object");
-    if (options.headers && tagOf(options.headers) !== "Object")
-        complain("headers must be a plain object");
     if (options.at && tagOf(options.at) === "Date")
         options.at = new Date(Number(options.at));
-    return Object.assign(options, { headers: { ...options.headers } });
+    return Object.assign(options, { headers: { ...headers } });
 }
 export function listOf(items, taskOf) {
     if (items && typeof items === "object" && (Symbol.iterator in items || "length" in items))
@@ -60,12 +59,12 @@ export function messageOf(task) {
         throw invalid("delay can't be used together with at");
     return message;
 }
-export function checkedTask(task, complain) {
+export function checkedTask(task) {
     if (typeof task?.queue !== "string" || !task.options)
         throw new TypeError("a task must come from queue.task()");
     const stray = Object.keys(task).find((name) => name !== "queue" && name !== "payload" && name !== "options");
     if (stray)
-        complain(`the field ${stray} of a task is ignored; give its options to queue.task()`);
+        throw new TypeError(`a task has no field ${stray}; give its options to queue.task()`);
     const { queue, payload, options } = task;
-    return { ...task, queue, payload: ArrayBuffer.isView(payload) ? new Uint8Array(payload) : payload, options: copyOf(options, complain) };
+    return { queue, payload: ArrayBuffer.isView(payload) ? new Uint8Array(payload) : payload, options: copyOf(options) };
 }

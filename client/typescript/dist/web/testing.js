@@ -22,7 +22,7 @@ export class TestNode {
     }
     static async start(options) {
         const rules = { filad: TEXT, image: TEXT, flags: WORDS, hooks: PRODUCER_OPTIONS.hooks };
-        const { filad, image, flags = [], hooks } = checked("a test node", options, rules, refuse, "refuse");
+        const { filad, image, flags = [], hooks } = checked("a test node", options, rules);
         for (let starts = 1;; starts++) {
             const id = randomInt(1000, 1000000);
             const node = await Throwaway.start(filad, image, [...flags, "--id", String(id)]);
@@ -59,7 +59,7 @@ export class TestNode {
         const all = [workers].flat();
         if (!all.length || !all.every((each) => each?.handler))
             throw new TypeError("runTasks takes worker(queue, handler), or a list of those");
-        const { delayed } = checked("runTasks", options, { delayed: FLAG }, refuse, "refuse");
+        const { delayed } = checked("runTasks", options, { delayed: FLAG });
         for (const { queue } of delayed ? all : []) {
             for (let page_token = ""; page_token !== undefined;) {
                 const page = await this.call("POST", `queues/${queue.name}/tasks:run`, { selection: { filter: {}, page_token } });
@@ -119,7 +119,4 @@ async function clusterLedBy(id, address) {
     const status = await client.call("GET", "cluster").catch(() => undefined);
     await client.close();
     return status?.leader_id === id ? status.cluster_id : undefined;
-}
-function refuse(problem) {
-    throw new TypeError(problem);
 }

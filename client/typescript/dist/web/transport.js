@@ -1,5 +1,6 @@
 import { FilaError } from "./errors.js";
-export const LIBRARY = "fila-typescript/0.6.0";
+import { VERSION } from "./version.js";
+export const LIBRARY = `fila-typescript/${VERSION}`;
 export function headersOf(request, token) {
     const headers = { "user-agent": LIBRARY };
     if (request.body !== undefined)

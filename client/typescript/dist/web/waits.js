@@ -1,13 +1,12 @@
 import { NotDone } from "./errors.js";
-import { checked, SIGNAL, TIME, tolerated } from "./options.js";
+import { checked, SIGNAL, TIME } from "./options.js";
 import { deadline, now } from "./timers.js";
 const LAST_ANSWER = 200;
 const FIRST_ANSWER = 1000;
 const CROWD = 2;
 let waits = 0;
 export async function waitFor(calls, what, options, wait) {
-    const { timeout: given = Infinity, signal } = checked("a wait", options, { timeout: tolerated(TIME), signal: SIGNAL }, calls.complain);
-    const timeout = Number(given);
+    const { timeout = Infinity, signal } = checked("a wait", options, { timeout: TIME, signal: SIGNAL });
     if (!(timeout < 2 ** 31))
         return wait(now() + timeout, signal);
     signal?.throwIfAborted();

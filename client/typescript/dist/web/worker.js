@@ -44,14 +44,14 @@ export class Worker {
         this.end = () => undefined;
         if (typeof handler !== "function" || /Generator/.test(handler.constructor.name))
             throw new TypeError("the handler must be a function, and no generator");
-        this.options = checked("a worker", options, OPTIONS, client.calls.complain, "refuse");
+        this.options = checked("a worker", options, OPTIONS);
         if (client.isClosed)
             throw closed();
         const { concurrency = 1, lease, prefetch, stuck = 30000, backoff, signal } = this.options;
         [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(prefetch, concurrency)];
-        const { logger, complain, timeout } = client.calls;
+        const { logger, warnOnce, timeout } = client.calls;
         this.surroundings = {
-            queue: name, format, calls: client.calls, logger, complain, backoff,
+            queue: name, format, calls: client.calls, logger, warnOnce, backoff,
             report: (token, progress) => this.send({ kind: "progress", token, progress }),
         };
         this.done = new Promise((resolve, reject) => this.end = () => {
@@ -264,7 +264,7 @@ export class Worker {
         this.schedule();
     }
 }
-limitArguments(Worker.prototype, { stop: 0 }, (worker) => worker["client"].calls);
+limitArguments(Worker.prototype, { stop: 0 });
 export async function runHandler(attempt, handler, hooks, logger) {
     const outer = hooks.filter((hook) => hook.aroundHandler);
     const inner = async () => {
