@@ -119,10 +119,7 @@ groups:
           summary: "one in a hundred entries takes {{ $value }} s or more to reach a majority. Check the nodes' disks, links and load"
           runbook: "docs/operate/troubleshooting.md#the-cluster-is-slow"
       - alert: FilaDiskLow
-        # Nodes before 0.6.0 report only their free space.
-        expr: >-
-          fila_disk_free_bytes < fila_disk_min_free_bytes + 5e8
-          or (fila_disk_free_bytes < 1e9 unless fila_store_bytes)
+        expr: fila_disk_free_bytes < fila_disk_min_free_bytes + 5e8
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -200,9 +197,6 @@ groups:
         expr: >-
           0 * fila:queue_problem + ignoring (kind) group_left max by (job, namespace, cluster, queue) (fila_queue_oldest_task_age_seconds)
           or 0 * fila:queue_problem + ignoring (kind, queue) group_left max by (job, namespace, cluster) (fila_oldest_task_age_seconds)
-      # Clusters without a judgement, because their nodes are older than 0.6.0.
-      - record: fila:unjudged
-        expr: group by (job, namespace, cluster) (fila_has_leader) unless on (job, namespace, cluster) fila_problem_queues
       - alert: FilaTasksFail
         expr: max without (kind) (fila:queue_problem{kind="failing"})
         for: 5m
@@ -227,7 +221,7 @@ groups:
           summary: "tasks of queue {{ $labels.queue }} reach their ttl before they run. Add workers, or raise the ttl"
           runbook: "docs/operate/troubleshooting.md#tasks-expire"
       - alert: FilaTasksDie
-        # A new queue, one beyond the first 200, and a node before 0.6.0 have only the cluster's counter.
+        # A new queue and one beyond the first 200 have only the cluster's counter.
         expr: >-
           (max by (job, namespace, cluster, queue) (increase(fila_queue_tasks_dead_total[15m])) > 0
           or on (job, namespace, cluster) max by (job, namespace, cluster) (increase(fila_tasks_dead_total[15m])) > 0)
@@ -274,10 +268,7 @@ groups:
           runbook: "docs/operate/troubleshooting.md#clients-are-refused"
       - alert: FilaQueueHasNoWorker
         # Five minutes let an autoscaler start the first worker.
-        expr: >-
-          max without (kind) (fila:queue_problem{kind="no_worker"})
-          or max by (job, namespace, cluster, queue) (fila_queue_demand - ignoring (state) fila_queue_tasks{state="leased"}) > 0
-            and max by (job, namespace, cluster, queue) (fila_queue_workers) == 0 and on (job, namespace, cluster) fila:unjudged
+        expr: max without (kind) (fila:queue_problem{kind="no_worker"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -297,11 +288,10 @@ groups:
         expr: >-
           max without (kind) (max_over_time(fila:queue_problem_wait_seconds{kind=~"slow|stalled|no_worker"}[2m])) > 600
           unless on (job, namespace, cluster, queue) ALERTS{alertname=~"FilaTasksFail|FilaQueueHasNoWorker|FilaWorkersStalled", alertstate="firing"}
-          or max by (job, namespace, cluster) (fila_oldest_task_age_seconds) > 600 and fila:unjudged
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "tasks of {{ with $labels.queue }}queue {{ . }}{{ else }}some queue{{ end }} wait too long for a worker. Add workers, or ask fila queue stats what they wait for"
+          summary: "tasks of queue {{ $labels.queue }} wait too long for a worker. Add workers, or ask fila queue stats what they wait for"
           runbook: "docs/operate/troubleshooting.md#my-task-is-not-delivered"
       - alert: FilaTasksReturned
         # Each return restarts a task's wait, so nodes see no problem. Leases begin and end, but neither as runs nor as snoozes.

@@ -8,7 +8,6 @@
 #   last_words NODE       prints the end of its log
 declare -a all
 declare wait_seconds
-readonly lag_entries_max=100
 # For `fila` inside a container, whose shell expands them.
 # shellcheck disable=SC2016
 readonly this_node='--timeout 5s --server "127.0.0.1:$FILA_PORT"' other_nodes='${FILA_SERVERS:+--server "$FILA_SERVERS"}'
@@ -17,28 +16,7 @@ wrong() { echo "${0##*/}: $1 ($0 --help)" >&2; exit 2; }
 
 id_of() { echo "${1##*[!0-9]}"; }
 
-# Prints the ids of the nodes that node $1 sees as down, lagging, damaged or without a vote. Fails if it is not ready itself.
-# The address of a node that it has never met is "-".
-out_of_step() {
-  inside "$1" "fila health --ready $this_node >/dev/null && fila status $this_node" 2>/dev/null | awk -v most="$lag_entries_max" '
-    $1 ~ /^[0-9]+$/ && ($2 ~ /:[0-9]+$/ || $2 == "-") { nodes++; if ($3 ~ /blank|joining|removed/ || $4 != "yes" || $5 + 0 > most) print $1 }
-    $1 == "node" && /wiped|damaged/ { print $2 + 0 }
-    END { exit !nodes }'
-}
-
-# For releases before 0.3.0, which lack `fila cluster can-stop`: true if every node besides $1 is ready and in step.
-others_are_in_step() {
-  local node id ids
-  for node in "${all[@]}"; do
-    [[ $node != "$1" ]] || ((${#all[@]} == 1)) || continue
-    ids=$(out_of_step "$node") || { why="$node is not ready"; return 1; }
-    for id in $ids; do
-      [[ $id == "$(id_of "$1")" ]] || { why="node $id is not in step"; return 1; }
-    done
-  done
-}
-
-# True if node $1 can stop; else sets `why`. Tries the check in each container, because some may be cut off or too old for it.
+# True if node $1 can stop; else sets `why`. Tries the check in each container, because some may be down or cut off.
 can_stop() {
   local node said
   why=
@@ -48,7 +26,8 @@ can_stop() {
     [[ $node != "$1" || $said != *'"nodes":1,'* ]] || return 0
     [[ ! $said =~ \"reason\":\"(.*)\" ]] || why=${why:-${BASH_REMATCH[1]}}
   done
-  [[ -z $why ]] && others_are_in_step "$1"
+  why=${why:-"fila cluster can-stop got no answer in any container"}
+  return 1
 }
 
 give_up() { echo "${0##*/}: $1 after $wait_seconds s; nothing else was touched. $2" >&2; }

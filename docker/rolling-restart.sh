@@ -12,6 +12,7 @@ cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/.." || exit 1
 # shellcheck source=docker/one-by-one.sh
 source docker/one-by-one.sh
 
+readonly lag_entries_max=100
 wait_seconds=120 nodes=()
 while (($#)); do
   case $1 in
@@ -35,6 +36,15 @@ inside() {
 }
 
 replace() { compose up -d --no-deps --no-build --force-recreate "$1"; }
+
+# Prints the ids of the nodes that node $1 sees as down, lagging, damaged or without a vote. Fails if it is not ready itself.
+# The address of a node that it has never met is "-".
+out_of_step() {
+  inside "$1" "fila health --ready $this_node >/dev/null && fila status $this_node" 2>/dev/null | awk -v most="$lag_entries_max" '
+    $1 ~ /^[0-9]+$/ && ($2 ~ /:[0-9]+$/ || $2 == "-") { nodes++; if ($3 ~ /blank|joining|removed/ || $4 != "yes" || $5 + 0 > most) print $1 }
+    $1 == "node" && /wiped|damaged/ { print $2 + 0 }
+    END { exit !nodes }'
+}
 
 is_back() {
   local ids

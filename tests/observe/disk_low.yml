@@ -12,12 +12,9 @@ tests:
       - {series: 'fila_disk_free_bytes{instance="high-limit"}', values: 10200000000+0x5}
       - {series: 'fila_disk_min_free_bytes{instance="high-limit"}', values: 10000000000+0x5}
       - {series: 'fila_store_bytes{instance="high-limit"}', values: 0+0x5}
-      - {series: 'fila_disk_free_bytes{instance="old"}', values: 900000000+0x5}
-      - {series: 'fila_disk_free_bytes{instance="old-and-roomy"}', values: 2000000000+0x5}
     promql_expr_test:
       - expr: count by (instance, severity) (ALERTS{alertname="FilaDiskLow", alertstate="firing"})
         eval_time: 4m
         exp_samples:
           - {labels: '{instance="large-store", severity="warning"}', value: 1}
           - {labels: '{instance="high-limit", severity="critical"}', value: 1}
-          - {labels: '{instance="old", severity="critical"}', value: 1}

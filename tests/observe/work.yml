@@ -1,24 +1,15 @@
 # For `promtool test rules`: the cases of the alerts for work that alerts_test.py does not stage.
 rule_files: [../../docker/alerts.yml]
 tests:
-  - name: nodes before 0.6.0 keep their alerts
+  - name: a death in a queue without a counter of its own raises an alert
     interval: 1m
     input_series:
       - {series: 'fila_has_leader{job="fila"}', values: 1x20}
-      - {series: 'fila_oldest_task_age_seconds{job="fila"}', values: 0+60x20}
       - {series: 'fila_tasks_dead_total{job="fila"}', values: 0x10 1x10}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
-        exp_samples: [{labels: '{alertname="FilaTasksDie"}', value: 1}, {labels: '{alertname="FilaTasksWaitLong"}', value: 1}]
-    alert_rule_test:
-      - alertname: FilaTasksWaitLong
-        eval_time: 20m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: fila}
-            exp_annotations:
-              summary: "tasks of some queue wait too long for a worker. Add workers, or ask fila queue stats what they wait for"
-              runbook: "docs/operate/troubleshooting.md#my-task-is-not-delivered"
+        exp_samples: [{labels: '{alertname="FilaTasksDie"}', value: 1}]
   - name: waits and deaths in other queues raise nothing for these
     interval: 1m
     input_series:
