@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(fila VERSION 0.6.0 DESCRIPTION "A replicated task queue" LANGUAGES C CXX)
+project(fila VERSION 0.7.0 DESCRIPTION "A replicated task queue" LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -30,6 +30,7 @@ if(NOT TARGET protobuf::libprotobuf)
   message(FATAL_ERROR "gRPC did not find Protocol Buffers; install them with their headers")
 endif()
 find_package(OpenSSL REQUIRED)
+find_path(UTFCPP_INCLUDE_DIR utf8.h PATH_SUFFIXES utf8cpp REQUIRED)  # only headers; Debian's package is libutfcpp-dev
 if(FILA_PROGRAMS)
   if(POLICY CMP0167)
     cmake_policy(SET CMP0167 NEW)  # CMake 3.30 and later leave finding Boost to its own files
@@ -103,7 +104,7 @@ if(FILA_PROGRAMS)
   add_subdirectory(client/cli)
 endif()
 # The library must fit into users' shared libraries. The second flag keeps its functions as fast as in a program.
-foreach(part client common server_common services messages)
+foreach(part client common services messages)
   set_target_properties(fila_${part} PROPERTIES POSITION_INDEPENDENT_CODE ON)
   target_compile_options(fila_${part} PRIVATE -fno-semantic-interposition)
 endforeach()

@@ -6,6 +6,7 @@ fila_layer(NAME fila_common
     text/trace_context.cc text/values.cc
     time/local_zone.cc time/time_text.cc
   LINK fila_messages absl::cleanup absl::cord absl::random_random absl::status absl::statusor absl::strings absl::time)
+target_include_directories(fila_common SYSTEM PRIVATE ${UTFCPP_INCLUDE_DIR})
 set_source_files_properties(base/version.cc PROPERTIES
   COMPILE_DEFINITIONS FILA_VERSION="$<IF:$<BOOL:${FILA_VERSION}>,${FILA_VERSION},${PROJECT_VERSION}>")
 # For the programs only: the client library leaves the logs to its user.

@@ -23,7 +23,7 @@ fila_build_packages=(
   cmake ninja-build ccache g++ pkg-config
   protobuf-compiler protobuf-compiler-grpc libprotobuf-dev libgrpc-dev libgrpc++-dev
   libabsl-dev libgoogle-glog-dev librocksdb-dev libcli11-dev libtomlplusplus-dev nlohmann-json3-dev libisal-dev libjemalloc-dev
-  'libboost-dev (>= 1.81) | libboost1.81-dev' prometheus-cpp-dev libssl-dev libsystemd-dev
+  'libboost-dev (>= 1.81) | libboost1.81-dev' prometheus-cpp-dev libssl-dev libsystemd-dev libutfcpp-dev
   libcurl4-openssl-dev libbrotli-dev libzstd-dev zlib1g-dev  # for fila work --post, which loads them when it starts
   libpq-dev  # for fila outbox, which loads it too
   tzdata  # for schedules, when a node runs
@@ -160,8 +160,8 @@ fila_name_libraries() {
 Or install these yourself:
   tools      a C++20 compiler (g++ 12 or later), CMake 3.25, Ninja, pkg-config, protoc with gRPC's C++ plugin
   libraries  gRPC, Protocol Buffers, Abseil, glog, RocksDB, CLI11, toml++, nlohmann/json, Boost 1.81 or later, ISA-L,
-             jemalloc, prometheus-cpp, OpenSSL, libsystemd, libcurl 7.88 or later, libpq, zlib, Brotli and Zstandard, each
-             with its headers; the time zone database
+             jemalloc, prometheus-cpp, OpenSSL, libsystemd, UTF8-CPP, libcurl 7.88 or later, libpq, zlib, Brotli and
+             Zstandard, each with its headers; the time zone database
   for tests  GoogleTest, Python 3 with grpcio, curl, git, openssl, xz, and Node with TypeScript
 docs/internals/developing.md lists the versions that were tried.
 TEXT

@@ -13,4 +13,3 @@ fila_layer(NAME fila_client
   LINK fila_common fila_services OpenSSL::Crypto absl::any_invocable absl::status absl::statusor absl::strings absl::time)
 add_library(fila::client ALIAS fila_client)
 target_include_directories(fila_client INTERFACE $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
-include(released_paths.cmake)

@@ -2,21 +2,17 @@
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
 
-# In folders of their own, because names such as client/client.h and libfila_common.a are not for everybody to see.
+# In folders of their own, because names such as google/rpc/status.pb.h and libfila_common.a are not for everybody to see.
 set(HEADERS ${CMAKE_INSTALL_INCLUDEDIR}/fila)
 set(PACKAGE ${CMAKE_INSTALL_LIBDIR}/cmake/fila)
 
-foreach(part client shared common server_common services messages flags)
+foreach(part client shared common services messages flags)
   set_target_properties(fila_${part} PROPERTIES EXPORT_NAME ${part})
   install(TARGETS fila_${part} EXPORT fila-targets
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/fila LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} INCLUDES DESTINATION ${HEADERS})
 endforeach()
-install(DIRECTORY ${CMAKE_CURRENT_LIST_DIR}/include/ ${PROJECT_BINARY_DIR}/protos/generated/ ${FILA_RELEASED_PATHS}/
+install(DIRECTORY ${CMAKE_CURRENT_LIST_DIR}/include/ ${PROJECT_BINARY_DIR}/protos/generated/
   DESTINATION ${HEADERS} FILES_MATCHING PATTERN *.h)
-# What the forwarding headers include. They avoid the name fila/client.h, which an older application may use itself.
-foreach(folder client/cpp common server/common)
-  install(DIRECTORY ${PROJECT_SOURCE_DIR}/${folder}/ DESTINATION ${HEADERS}/${folder} FILES_MATCHING PATTERN *.h)
-endforeach()
 
 install(EXPORT fila-targets NAMESPACE fila:: DESTINATION ${PACKAGE})
 # A later version serves programs that were written for an earlier one.

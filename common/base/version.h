@@ -7,9 +7,6 @@ namespace fila {
 // Such as "0.2.0": the project's version in CMakeLists.txt, unless the build sets FILA_VERSION.
 const char* Version();
 
-// The version of a node that reports none.
-inline constexpr char kUnreportedVersion[] = "0.1.0";
-
 }  // namespace fila
 
 #endif  // FILA_COMMON_BASE_VERSION_H_

@@ -65,7 +65,7 @@ inline bool NeitherCovers(const Lineage& one, const Lineage& other) {
 // Varints: accepted (round, node), commit, last index, last write, and the number of reigns. Then for each reign: its
 // epoch, the distance from the reign before, last - first, and its mark. Later versions can append to that.
 std::string EncodeLineage(const Lineage& lineage);
-// Empty if there is none, as from a node before version 0.5.0.
+// Empty if there is none.
 std::optional<Lineage> DecodeLineage(const std::string& bytes);
 
 }  // namespace fila

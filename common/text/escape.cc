@@ -1,6 +1,9 @@
 #include "common/text/escape.h"
 
+#include <utf8.h>
+
 #include <algorithm>
+#include <iterator>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -11,11 +14,11 @@ namespace {
 
 // The length of the first character in `text`, or 0 if it is not valid UTF-8.
 size_t CharacterLength(std::string_view text) {
-  constexpr size_t kLongest = 4;
-  for (size_t length = 1; length <= std::min(kLongest, text.size()); ++length) {
-    if (IsUtf8(text.substr(0, length))) return length;
-  }
-  return 0;
+  const std::string_view longest = text.substr(0, 4);
+  if (utf8::find_invalid(longest.begin(), longest.end()) == longest.begin()) return 0;
+  const char* end = text.data();
+  utf8::unchecked::next(end);
+  return static_cast<size_t>(end - text.data());
 }
 
 // Whether this character ends the line, or changes the direction of the text after it (Unicode Standard Annex 9).
@@ -53,6 +56,12 @@ std::string EscapeLine(std::string_view text) {
     text.remove_prefix(character.size());
   }
   return escaped;
+}
+
+std::string ReplaceInvalidUtf8(std::string_view text) {
+  std::string valid;
+  utf8::replace_invalid(text.begin(), text.end(), std::back_inserter(valid), '?');
+  return valid;
 }
 
 }  // namespace fila

@@ -12,6 +12,9 @@ namespace fila {
 // so a second call changes nothing.
 std::string EscapeLine(std::string_view text);
 
+// Writes '?' for each sequence that is not UTF-8, so the text never grows.
+std::string ReplaceInvalidUtf8(std::string_view text);
+
 }  // namespace fila
 
 #endif  // FILA_COMMON_TEXT_ESCAPE_H_

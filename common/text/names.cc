@@ -1,5 +1,7 @@
 #include "common/text/names.h"
 
+#include <utf8.h>
+
 #include <algorithm>
 
 namespace fila {
@@ -9,36 +11,10 @@ constexpr size_t kQueueNameBytesMax = 80;
 
 bool IsLowerAlnum(char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9'); }
 
-// The length of the UTF-8 sequence (RFC 3629) at the start of `text`; 0 if it is not valid.
-size_t SequenceLength(std::string_view text) {
-  const auto at = [&](size_t i) { return i < text.size() ? static_cast<unsigned char>(text[i]) : 0; };
-  const auto in = [&](size_t i, int low, int high) { return at(i) >= low && at(i) <= high && i < text.size(); };
-  const int first = at(0);
-  if (first < 0x80) return 1;
-  if (first >= 0xc2 && first <= 0xdf) return in(1, 0x80, 0xbf) ? 2 : 0;
-  if (first >= 0xe0 && first <= 0xef) {
-    const int low = first == 0xe0 ? 0xa0 : 0x80;
-    const int high = first == 0xed ? 0x9f : 0xbf;
-    return in(1, low, high) && in(2, 0x80, 0xbf) ? 3 : 0;
-  }
-  if (first >= 0xf0 && first <= 0xf4) {
-    const int low = first == 0xf0 ? 0x90 : 0x80;
-    const int high = first == 0xf4 ? 0x8f : 0xbf;
-    return in(1, low, high) && in(2, 0x80, 0xbf) && in(3, 0x80, 0xbf) ? 4 : 0;
-  }
-  return 0;
-}
-
 }  // namespace
 
-bool IsUtf8(std::string_view text) {
-  while (!text.empty()) {
-    const size_t length = SequenceLength(text);
-    if (length == 0) return false;
-    text.remove_prefix(length);
-  }
-  return true;
-}
+// Without `flatten`, GCC calls a function for each character, which takes three to five times as long.
+[[gnu::flatten]] bool IsUtf8(std::string_view text) { return utf8::is_valid(text.begin(), text.end()); }
 
 bool IsQueueName(std::string_view name) {
   if (name.empty() || name.size() > kQueueNameBytesMax) return false;

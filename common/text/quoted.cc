@@ -6,18 +6,14 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/text/escape.h"
-#include "common/text/names.h"
 
 namespace fila {
 
 std::string Quoted(absl::string_view text) {
-  std::string quoted = absl::StrCat("\"", text, "\"");
+  std::string quoted = absl::StrCat("\"", ReplaceInvalidUtf8({text.data(), text.size()}), "\"");
   std::replace_if(
       quoted.begin() + 1, quoted.end() - 1, [](unsigned char c) { return absl::ascii_iscntrl(c) != 0; }, ' ');
   std::replace(quoted.begin() + 1, quoted.end() - 1, '"', '\'');
-  if (!IsUtf8(quoted))
-    std::replace_if(
-        quoted.begin(), quoted.end(), [](char c) { return !absl::ascii_isascii(c); }, '?');
   return EscapeLine(quoted);
 }
 

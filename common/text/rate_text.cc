@@ -24,12 +24,13 @@ bool IsWhole(double number) { return number > 0.5 && std::abs(number - std::roun
 }  // namespace
 
 std::string RateInWords(double per_second) {
-  // Scripts may read these, so they stay as every release has written them.
-  if (IsWhole(per_second * 1000)) return absl::StrCat(per_second, " per second");
+  const bool short_decimal = IsWhole(per_second * 1000);
   for (const auto& [unit, seconds] : kRateUnits) {
     const int64_t count = std::llround(per_second * seconds);
     if (IsWhole(per_second * seconds) && count <= kCountShownMax) return absl::StrCat(count, " per ", unit);
+    if (short_decimal && per_second > 1) break;  // 2.5 per second reads better than 150 per minute
   }
+  if (short_decimal) return absl::StrCat(per_second, " per second");
   std::map<int64_t, std::string> texts;  // by their number; the smallest reads best
   for (const auto& [unit, seconds] : kLongRateUnits) {
     const int64_t count = std::llround(per_second * seconds);

@@ -1,14 +1,12 @@
 #include "common/text/text_file.h"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstdint>
 #include <cstring>
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
-#include "absl/strings/str_split.h"
 #include "common/text/names.h"
 #include "common/text/toml_depth.h"
 #include "common/text/values.h"
@@ -18,32 +16,18 @@ namespace {
 
 constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
 
-void AppendUtf8(uint32_t point, std::string* text) {
-  static constexpr std::array<uint32_t, 4> kFirst = {0x00, 0xc0, 0xe0, 0xf0};
-  size_t more = 0;  // bytes after the first
-  for (const uint32_t least : {0x80U, 0x800U, 0x10000U}) more += point >= least ? 1 : 0;
-  text->push_back(static_cast<char>(kFirst.at(more) | point >> (6 * more)));
-  while (more-- > 0) text->push_back(static_cast<char>(0x80 | (point >> (6 * more) & 0x3f)));
-}
-
-// RFC 2781, section 2.2.
-absl::StatusOr<std::string> FromUtf16(Encoding encoding, std::string_view bytes) {
-  const size_t high = encoding == Encoding::kUtf16Big ? 0 : 1;
-  const auto unit = [&](size_t at) -> uint32_t {
-    return static_cast<uint8_t>(bytes[at + high]) << 8 | static_cast<uint8_t>(bytes[at + 1 - high]);
-  };
+// Counts the lines in `number`, so after an error it has that of the wrong one.
+absl::StatusOr<std::string> DecodeLines(std::string_view bytes, size_t& number) {
   std::string text;
-  size_t at = 0;
-  for (; at + 1 < bytes.size(); at += 2) {
-    uint32_t point = unit(at);
-    if ((point & 0xf800) == 0xd800) {
-      if (point >= 0xdc00 || at + 3 >= bytes.size() || (unit(at + 2) & 0xfc00) != 0xdc00) break;
-      at += 2;
-      point = 0x10000 + ((point & 0x3ff) << 10 | (unit(at) & 0x3ff));
-    }
-    AppendUtf8(point, &text);
+  for (bytes = WithoutMark(bytes); !bytes.empty();) {
+    ++number;
+    const size_t end = std::min(bytes.find('\n'), bytes.size());
+    const absl::StatusOr<std::string_view> line = DecodeLine(bytes.substr(0, end));
+    if (!line.ok()) return line.status();
+    const std::string_view newline = bytes.substr(end, 1);
+    text.append(*line).append(newline);
+    bytes.remove_prefix(end + newline.size());
   }
-  if (at != bytes.size()) return absl::InvalidArgumentError("is UTF-16 with a broken character; save it as UTF-8");
   return text;
 }
 
@@ -65,43 +49,33 @@ absl::StatusOr<std::string> ReadFileAtMost(const std::string& path, size_t bytes
   return ReadAtMost(file, bytes_max);
 }
 
-TextStart ExamineStart(std::string_view bytes) {
-  using std::string_view_literals::operator""sv;
-  if (bytes.starts_with("\xff\xfe\0\0"sv) || bytes.starts_with("\0\0\xfe\xff"sv)) return {Encoding::kUtf32, true};
-  if (bytes.starts_with("\xff\xfe")) return {Encoding::kUtf16Little, true};
-  if (bytes.starts_with("\xfe\xff")) return {Encoding::kUtf16Big, true};
-  if (bytes.size() >= 4) {
-    const auto zero = [bytes](size_t at) { return bytes[at] == '\0'; };
-    if (!zero(0) && zero(1) && !zero(2) && zero(3)) return {Encoding::kUtf16Little, false};
-    if (zero(0) && !zero(1) && zero(2) && !zero(3)) return {Encoding::kUtf16Big, false};
-  }
-  return {Encoding::kBytes, bytes.starts_with(kUtf8Mark)};
+std::string_view WithoutMark(std::string_view bytes) {
+  return bytes.substr(bytes.starts_with(kUtf8Mark) ? kUtf8Mark.size() : 0);
 }
 
-absl::StatusOr<std::string> DecodeAs(Encoding encoding, std::string_view bytes) {
-  if (encoding == Encoding::kUtf32) return absl::InvalidArgumentError("is UTF-32; save it as UTF-8");
-  absl::StatusOr<std::string> text = encoding == Encoding::kBytes ? std::string(bytes) : FromUtf16(encoding, bytes);
-  if (text.ok() && text->starts_with(kUtf8Mark)) text->erase(0, kUtf8Mark.size());
-  return text;
+absl::StatusOr<std::string_view> DecodeLine(std::string_view line) {
+  if (line.ends_with('\r')) line.remove_suffix(1);
+  if (line.find('\0') != std::string_view::npos) return absl::InvalidArgumentError(kHasZeroByte);
+  if (!IsUtf8(line)) return absl::InvalidArgumentError(kIsNotUtf8);
+  if (line.find('\r') != std::string_view::npos) {
+    return absl::InvalidArgumentError("has a lone carriage return; end lines with LF or CRLF");
+  }
+  return line;
 }
 
 absl::StatusOr<std::string> DecodeText(std::string_view bytes) {
-  const absl::StatusOr<std::string> text = DecodeAs(ExamineStart(bytes).encoding, bytes);
-  if (!text.ok()) return text.status();
-  return absl::StrReplaceAll(*text, {{"\r\n", "\n"}});
+  size_t number = 0;
+  absl::StatusOr<std::string> text = DecodeLines(bytes, number);
+  if (text.ok()) return text;
+  return absl::InvalidArgumentError(absl::StrCat("is not text: line ", number, " ", text.status().message()));
 }
 
 absl::StatusOr<std::string> DecodeToml(const std::string& path, std::string_view bytes) {
-  absl::StatusOr<std::string> text = DecodeText(bytes);
-  if (!text.ok()) return absl::InvalidArgumentError(absl::StrCat(path, ": ", text.status().message()));
   size_t number = 0;
-  for (const absl::string_view line : absl::StrSplit(*text, '\n')) {
-    ++number;
-    const char* problem = nullptr;
-    if (line.find('\r') != absl::string_view::npos) problem = "has a lone carriage return; end lines with LF or CRLF";
-    if (!IsUtf8({line.data(), line.size()})) problem = "is not UTF-8, perhaps Windows-1252; save the file as UTF-8";
-    if (problem == nullptr) continue;
-    return absl::InvalidArgumentError(absl::StrCat(path, ":", number, ": this is not valid TOML: the line ", problem));
+  absl::StatusOr<std::string> text = DecodeLines(bytes, number);
+  if (!text.ok()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(path, ":", number, ": this is not valid TOML: the line ", text.status().message()));
   }
   if (absl::Status depth = CheckTomlDepth(path, *text); !depth.ok()) return depth;
   return text;

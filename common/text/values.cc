@@ -76,13 +76,6 @@ absl::StatusOr<absl::Duration> DurationOf(absl::string_view number, absl::string
   return NoDuration();
 }
 
-// Turns "P1DT5M" (ISO 8601) into "1D5m". Other text stays as it is.
-std::string WithoutIsoLetters(absl::string_view text) {
-  if (!absl::ConsumePrefix(&text, "P")) return std::string(text);
-  const std::pair<absl::string_view, absl::string_view> parts = absl::StrSplit(text, absl::MaxSplits('T', 1));
-  return absl::StrCat(absl::StrReplaceAll(parts.first, {{"M", "mo"}}), absl::AsciiStrToLower(parts.second));
-}
-
 // What follows the slash of a rate: "h", "10m" or "2 months".
 absl::StatusOr<absl::Duration> PeriodOf(absl::string_view text) {
   absl::string_view unit = text;
@@ -107,8 +100,7 @@ std::optional<uint64_t> BytesOf(absl::string_view unit) {
 }  // namespace
 
 absl::StatusOr<absl::Duration> ParseDuration(absl::string_view text) {
-  const std::string plain = WithoutIsoLetters(absl::StripAsciiWhitespace(text));
-  absl::string_view rest = plain;
+  absl::string_view rest = absl::StripAsciiWhitespace(text);
   absl::Duration sum;
   if (absl::ParseDuration(rest, &sum)) return sum;
   if (absl::Status comma = CheckNoComma(rest); !comma.ok()) return comma;
@@ -121,8 +113,6 @@ absl::StatusOr<absl::Duration> ParseDuration(absl::string_view text) {
     const absl::StatusOr<absl::Duration> part = DurationOf(number, unit);
     if (!part.ok()) return part.status();
     sum += *part;
-    // What follows the days can have a sign, as in "1d-1h".
-    if (absl::Duration last; unit == "d" && absl::ParseDuration(rest, &last)) return sign * (sum + last);
     if (absl::StartsWith(rest, ",")) TakeFirst(&rest, 1);
   } while (!rest.empty());
   return sign * sum;

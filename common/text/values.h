@@ -14,7 +14,7 @@
 
 namespace fila {
 
-// "100ms", "1h30m", "1h 30min", "1.5 days", "2w" or "PT5M". It can be negative, or "inf".
+// "100ms", "1h30m", "1h 30min", "1.5 days" or "2w". It can be negative, or "inf".
 absl::StatusOr<absl::Duration> ParseDuration(absl::string_view text);
 
 // Bytes: "4096", "1.5GiB", "512Mi" or "512 MB". KiB is 1024 bytes, and kB is 1000. Part of a byte counts as a byte.

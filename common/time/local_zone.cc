@@ -11,7 +11,6 @@
 #include "absl/strings/strip.h"
 #include "common/base/invariant.h"
 #include "common/text/quoted.h"
-#include "common/time/time_text.h"
 
 namespace fila {
 namespace {
@@ -64,9 +63,6 @@ absl::StatusOr<ZoneOffsets> LocalOffsets() {
     tzset();
     return ZoneOffsets(OffsetOfCLibrary);
   }
-  // Another spelling, or a former name. But no offset: "+3" is east for people, and west for POSIX.
-  const absl::StatusOr<absl::TimeZone> zone = ParseTimeZone(name);
-  if (zone.ok() && !absl::StartsWith(zone->name(), "Fixed/")) return OffsetsOf(*zone);
   return absl::InvalidArgumentError(absl::StrCat(
       "TZ=", Quoted(variable), " is neither a zone that the system knows (package tzdata) nor a rule such as BRT3"));
 }

@@ -6,7 +6,7 @@
 set -euo pipefail
 readonly licenses=$1
 # One header of each library whose code is in the programs even if they load no file of it.
-readonly headers=(/usr/include/{CLI/CLI.hpp,boost/version.hpp,nlohmann/json.hpp,toml++/toml.h})
+readonly headers=(/usr/include/{CLI/CLI.hpp,boost/version.hpp,nlohmann/json.hpp,toml++/toml.h,utf8.h})
 
 # Prints the package of each file.
 packages_of() {

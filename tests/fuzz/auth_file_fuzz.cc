@@ -2,7 +2,6 @@
 #include "absl/strings/match.h"
 #include "common/base/invariant.h"
 #include "common/text/names.h"
-#include "common/text/text_file.h"
 #include "server/security/auth_file.h"
 #include "tests/fuzz/target.h"
 #include "tests/fuzz/toml_words.h"
@@ -40,7 +39,7 @@ void Check(std::string_view input) {
     FILA_INVARIANT(absl::IsInvalidArgument(table.status()) && error.starts_with("auth.toml:"), "errors name the file");
     FILA_INVARIANT(IsUtf8(error) && error.find('\n') == std::string::npos, "an error is one line of text");
   }
-  if (absl::StrContains(error, "not valid TOML") || ExamineStart(input).encoding != Encoding::kBytes) return;
+  if (absl::StrContains(error, "not valid TOML")) return;
   const absl::Status deep = Parse(text + "\na.b.c.d.e.f.g.h.i.j.k.l.m.n.o.p.q.r.s.t.u.v.w.x.y.z = 1").status();
   FILA_INVARIANT(absl::StrContains(deep.message(), "nested"), "the limit ends strings and comments where TOML does");
 }

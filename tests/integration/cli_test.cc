@@ -92,7 +92,7 @@ TEST_F(Cli, EachLineOfStdinIsATask) {
   ASSERT_TRUE(cluster_->api(1).Dequeue(Ask("lines", 10, absl::Seconds(5)), &tasks).ok());
   std::vector<std::string> payloads;
   for (const v1::LeasedTask& task : tasks) payloads.push_back(task.payload());
-  EXPECT_EQ(payloads, (std::vector<std::string>{"one", "", "two\r", "three"}));
+  EXPECT_EQ(payloads, (std::vector<std::string>{"one", "", "two", "three"}));
 }
 
 TEST_F(Cli, TasksAreDeliveredInTheOrderOfTheirEnqueues) {

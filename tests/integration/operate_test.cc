@@ -84,7 +84,7 @@ TEST_F(Operate, LimitsAreExactAcrossAFailover) {
   EXPECT_NE(full.exit_code, 0);
   EXPECT_THAT(full.error, HasSubstr("queue is full"));
   EXPECT_THAT(Do({"queue", "update", "mail", "--rate", "0.5", "--max-tasks", "0"}),
-              HasSubstr("0.5 per second, 1 at once"));
+              HasSubstr("30 per minute, 1 at once"));
   Do({"enqueue", "--queue", "mail", "four"});
   EXPECT_THAT(Fila(cluster_, {"queue", "update", "mail", "--rate", "1/year"}).error, HasSubstr("1 per 31 days"));
   EXPECT_THAT(Do({"work", "--queue", "mail", "--count", "2"}), HasSubstr("two"));

@@ -21,7 +21,7 @@ class Systems(unittest.TestCase):
     def setUp(self):
         self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         output_of("cp", "-r", "--parents", ".gitattributes", "CMakeLists.txt", "run-local.sh", "run-tests.sh",
-                  "demo.sh", "scripts", "protos/listed_task.sed", "tests/suites.txt", "tests/support", self.top,
+                  "demo.sh", "scripts", "tests/suites.txt", "tests/support", self.top,
                   cwd=TOP)
         for name in "scripts/packages.sh", "scripts/configure.sh":
             self.write(name, re.sub(r"/(etc|proc|sys)/", rf"{self.top}\g<0>", (TOP / name).read_text()))

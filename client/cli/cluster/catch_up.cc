@@ -76,9 +76,6 @@ int RunCatchUp(const Common& common, const CatchUpSettings& settings, Console& c
   v1::CatchUpClockRequest request;
   request.set_validate_only(true);
   const auto preview = client.CatchUpClock(request);
-  if (absl::IsUnimplemented(preview.status())) {
-    return Fail(console, kName, absl::FailedPreconditionError("a catch-up needs version 0.6.0 on all nodes"));
-  }
   if (!preview.ok()) return Fail(console, kName, preview.status());
   const bool json = common.format == Format::kJson;
   const absl::Status shown = Write(console.out, json ? Print(ToJson(*preview)) + "\n" : DescribeCatchUp(*preview));

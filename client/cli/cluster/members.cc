@@ -109,9 +109,6 @@ class MemberChange {
       request.set_node_id(node);
       request.set_address(address);
       absl::Status status = Await([&] { return ObstacleOf(client_.IntroduceNode(request).status()); });
-      if (absl::IsUnimplemented(status)) {
-        return absl::FailedPreconditionError("addresses need version 0.4.0 on all nodes; upgrade them, or use `peers`");
-      }
       if (!status.ok()) return status;
       introduced_ = true;
     }

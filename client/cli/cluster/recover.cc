@@ -18,7 +18,6 @@ struct RecoverSettings {};
 
 // The node can't tell these from a cluster that is about to elect a leader, and would let the call wait.
 std::string WhyNoRecovery(const Common& common, const v1::GetClusterStatusResponse& status) {
-  if (status.leader_id() == 0 && status.lineage().empty()) return "a recovery needs version 0.5.0 on all nodes";
   if (!FindSides(common, status).empty())
     return absl::StrCat("the nodes may have more than one history. ", kCompareSides);
   if (status.leader_id() != 0) return "";

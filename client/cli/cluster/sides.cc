@@ -29,11 +29,11 @@ constexpr uint32_t kQueuesPerCount = 1000;
 
 const v1::Member& SelfIn(const NodeStatus& status) { return NodeIn(status, status.node_id()); }
 
-// Before version 0.5.0, a node names only its promise, and a wiped one can have that without the log. `committed` is
-// the highest index that any node reports.
+// A log that lacks committed entries ranks lower, whatever its epoch. `committed` is the highest index that any node
+// reports.
 auto LogRankOf(const NodeStatus& status, uint64_t committed) {
   const std::optional<Lineage> lineage = DecodeLineage(status.lineage());
-  const Epoch epoch = lineage ? lineage->accepted : ParseEpoch(status.epoch()).value_or(Epoch{});
+  const Epoch epoch = lineage ? lineage->accepted : Epoch{};
   const uint64_t last_index = SelfIn(status).prepared_index();
   return std::tuple(std::min(last_index, committed), epoch.round, last_index, -int64_t{status.node_id()});
 }
@@ -55,7 +55,7 @@ bool AreOnTwoSides(const NodeStatus& one, const NodeStatus& other) {
   // Usually one of them is only far behind. But an older copy that no leader has checked may have tasks of its own.
   const auto is_unchecked = [](const NodeStatus& node) {
     if (node.leader_id() != 0) return node.members_size() == 1;
-    return DataVerdictOf(SelfIn(node)) == v1::DATA_VERDICT_OLDER_COPY;
+    return SelfIn(node).data_verdict() == v1::DATA_VERDICT_OLDER_COPY;
   };
   const bool same_leader =
       one.leader_id() != 0 && one.epoch() == other.epoch() && one.configuration_index() == other.configuration_index();
@@ -162,16 +162,8 @@ std::string LastWriteOf(const Side& side) {
 
 std::string FootnotesOf(const std::vector<Side>& sides) {
   const auto is_inexact = [](const Side& side) { return side.tasks && !side.tasks_exact; };
-  const auto is_old = [](const Side& side) {
-    const NodeStatus& newest = side.nodes.front().status;
-    return !newest.cluster_id().empty() && newest.lineage().empty();
-  };
-  std::string notes;
-  if (std::ranges::any_of(sides, is_inexact))
-    notes += "* without the last log entries, which can hold many tasks; step 1 counts all\n";
-  if (std::ranges::any_of(sides, is_old))
-    notes += "Logs can only be compared from version 0.5.0 on. Upgrade, and look again.\n";
-  return notes;
+  if (std::ranges::none_of(sides, is_inexact)) return "";
+  return "* without the last log entries, which can hold many tasks; step 1 counts all\n";
 }
 
 }  // namespace

@@ -111,7 +111,7 @@ absl::Status FinishSafely(SavedFile& file, Saved& saved, Console& console) {
 
 std::string DescribeSaved(const Saved& saved, const std::string& file, Format format) {
   const v1::CreateSnapshotResponse& first = saved.first;
-  const absl::Time last = FromProto(first.has_last_wall_time() ? first.last_wall_time() : first.last_time());
+  const absl::Time last = FromProto(first.last_wall_time());
   const std::string time = absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", last, absl::UTCTimeZone());
   if (format == Format::kJson) {
     nlohmann::ordered_json json = {{"file", file}, {"index", first.index()}, {"tasks", first.tasks()}};

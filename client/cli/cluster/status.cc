@@ -25,7 +25,6 @@
 #include "client/cli/cluster/nodes.h"
 #include "client/cli/cluster/sides.h"
 #include "client/cli/cluster/status_health.h"
-#include "common/base/version.h"
 #include "common/cluster/save_first.h"
 #include "common/proto/proto_time.h"
 #include "nlohmann/json.hpp"
@@ -135,7 +134,7 @@ std::string NonVoterAdviceOf(const v1::GetClusterStatusResponse& status) {
     if (node.standby() || (node.membership() == v1::MEMBERSHIP_JOINING && status.leader_id() == 0)) continue;
     // Its condition says what to do first.
     const bool hindered =
-        node.membership() == v1::MEMBERSHIP_ABSENT || DataVerdictOf(node) == v1::DATA_VERDICT_SET_ASIDE;
+        node.membership() == v1::MEMBERSHIP_ABSENT || node.data_verdict() == v1::DATA_VERDICT_SET_ASIDE;
     if (!hindered || node.condition().empty()) groups[node.membership()].push_back(node.node_id());
   }
   std::string advice;
@@ -169,7 +168,7 @@ std::string MajorityAdviceOf(const v1::GetClusterStatusResponse& status) {
   if (status.leader_id() != 0 || status.set_aside() || voters > status.members_size() / 2) return "";
   // The real cluster may have other voters by now. Starting the missing ones would then begin a second history.
   const auto leads_alone = [](const v1::Member& member) {
-    return DataVerdictOf(member) == v1::DATA_VERDICT_MAY_LEAD_ALONE;
+    return member.data_verdict() == v1::DATA_VERDICT_MAY_LEAD_ALONE;
   };
   const bool removed = NodeIn(status, status.node_id()).membership() == v1::MEMBERSHIP_REMOVED;
   if (removed || std::ranges::any_of(status.members(), leads_alone)) return "";
@@ -292,32 +291,6 @@ std::string QueuesOf(const Seen& seen, const Seen* before, const Console& consol
   return text;
 }
 
-// Asks a member for its own version. Leaves it empty if there is no answer.
-void AskVersion(const Common& common, const std::string& cluster_id, v1::Member* member) {
-  if (!member->reachable() || !client::CheckAddress(member->address()).ok()) return;
-  client::Client direct({.servers = {member->address()}, .security = common.security});
-  const auto answer = direct.GetClusterStatus();
-  if (!answer.ok() || answer->cluster_id() != cluster_id || answer->node_id() != member->node_id()) return;
-  for (const v1::Member& listed : answer->members()) {
-    if (listed.node_id() != member->node_id()) continue;
-    member->set_version(listed.version().empty() ? kUnreportedVersion : listed.version());
-    member->set_feature_level(listed.feature_level());
-  }
-}
-
-// A node of version 0.1.0 reports no versions, so the other members have to be asked for theirs.
-void AddVersions(const Common& common, v1::GetClusterStatusResponse* status) {
-  const auto has_version = [](const v1::Member& member) { return !member.version().empty(); };
-  if (std::ranges::any_of(AllNodes(*status), has_version)) return;
-  for (v1::Member& member : *status->mutable_members()) {
-    if (member.node_id() == status->node_id()) {
-      member.set_version(kUnreportedVersion);
-    } else {
-      AskVersion(common, status->cluster_id(), &member);
-    }
-  }
-}
-
 // A page token is the name of the page's first queue.
 void AddTroubledBeyond(client::Client& client, Seen* seen) {
   if (!seen->queues.ok() || seen->queues->next_page_token().empty()) return;
@@ -336,7 +309,6 @@ void AddTroubledBeyond(client::Client& client, Seen* seen) {
 absl::StatusOr<Seen> Look(const Common& common, client::Client& client) {
   auto status = client.GetClusterStatus();
   if (!status.ok()) return status.status();
-  AddVersions(common, &*status);
   v1::ListQueuesRequest request;
   request.set_page_size(kQueuesMax);
   std::vector<Side> sides = FindSides(common, *status);

@@ -21,7 +21,6 @@ bool IsShownWithNodes(const v1::HealthProblem& problem) {
 }
 
 std::string WhyHealthIsUnknown(const absl::Status& status) {
-  if (absl::IsUnimplemented(status)) return "the node is older than 0.6.0";
   if (absl::IsPermissionDenied(status)) return "that needs the permission monitor for all queues";
   return Escape(std::string(status.message()));
 }

@@ -1,4 +1,4 @@
-// Decides whether a cluster keeps its majority if one node stops. Pure. It needs only what nodes of every release
+// Decides whether a cluster keeps its majority if one node stops. Pure. It needs only what the last release's nodes
 // report, because upgrades depend on it.
 #ifndef FILA_CLIENT_CLI_CLUSTER_STOP_VERDICT_H_
 #define FILA_CLIENT_CLI_CLUSTER_STOP_VERDICT_H_

@@ -25,7 +25,7 @@ Shell::Variables VariablesOf(const v1::LeasedTask& task) {
                                                   {"FILA_GROUP", task.group()},
                                                   {"FILA_SET", task.set()},
                                                   {"FILA_HEADERS", Print(nlohmann::ordered_json(headers))}};
-  variables["FILA_PRIORITY"] = task.has_priority() ? absl::StrCat(task.priority()) : "";
+  variables["FILA_PRIORITY"] = absl::StrCat(task.priority());
   if (!task.traceparent().empty()) variables["TRACEPARENT"] = task.traceparent();
   if (!task.tracestate().empty()) variables["TRACESTATE"] = task.tracestate();
   for (const auto& [name, value] : headers) {
@@ -66,11 +66,12 @@ client::Verdict ParseSnooze(const std::string& text) {
   const char* const unit = ParseNumber(time, std::numeric_limits<uint64_t>::max()) ? "s" : "";
   const absl::StatusOr<absl::Duration> delay = DurationIn(absl::StrCat(time, unit), absl::ZeroDuration(), kScheduleMax);
   if (!delay.ok()) {
-    return {.kind = client::Verdict::Kind::kNack,
-            .reason = absl::StrCat("FILA_SNOOZE takes \"[group] DURATION[: REASON]\", but ", fila::Quoted(time), " ",
-                                   delay.status().message())};
+    return client::Verdict::Retry(absl::StrCat("FILA_SNOOZE takes \"[group] DURATION[: REASON]\", but ",
+                                               fila::Quoted(time), " ", delay.status().message()));
   }
-  return {.kind = client::Verdict::Kind::kSnooze, .reason = parts.second, .delay = *delay, .whole_group = whole_group};
+  client::Verdict snooze = client::Verdict::Snooze(*delay, parts.second);
+  snooze.whole_group = whole_group;
+  return snooze;
 }
 
 }  // namespace fila::cli

@@ -9,11 +9,10 @@
 #include <cstdint>
 #include <span>
 
+#include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "client/cli/post/libcurl.h"
-#include "common/text/cut_text.h"
-#include "common/text/names.h"
 
 namespace fila::cli {
 
@@ -110,12 +109,19 @@ class ZstdCoding : public ContentDecoder::Coding {
   ZSTD_DStream* const stream_ = FILA_LOADED(ZSTD_createDStream)();
 };
 
-// Null if it is unknown, or libcurl came without its library.
-std::unique_ptr<ContentDecoder::Coding> CodingNamed(const std::string& name) {
-  if (name == "br" && FILA_LOADED(BrotliDecoderCreateInstance) != nullptr) return std::make_unique<BrotliCoding>();
-  if (name == "zstd" && FILA_LOADED(ZSTD_createDStream) != nullptr) return std::make_unique<ZstdCoding>();
-  const bool zlib = name == "gzip" || name == "x-gzip" || name == "deflate";
-  return zlib && FILA_LOADED(inflate) != nullptr ? std::make_unique<ZlibCoding>(name) : nullptr;
+template <typename Kind, typename Function, typename... Arguments>
+absl::StatusOr<std::unique_ptr<ContentDecoder::Coding>> CodingWith(Function* loaded, const Arguments&... arguments) {
+  if (loaded == nullptr) return absl::UnimplementedError("libcurl came without the library for its compressed content");
+  return std::make_unique<Kind>(arguments...);
+}
+
+// Null if the name is no compression: some servers put a character set there.
+absl::StatusOr<std::unique_ptr<ContentDecoder::Coding>> CodingNamed(const std::string& name) {
+  if (name == "br") return CodingWith<BrotliCoding>(FILA_LOADED(BrotliDecoderCreateInstance));
+  if (name == "zstd") return CodingWith<ZstdCoding>(FILA_LOADED(ZSTD_createDStream));
+  if (name == "gzip" || name == "x-gzip" || name == "deflate")
+    return CodingWith<ZlibCoding>(FILA_LOADED(inflate), name);
+  return nullptr;
 }
 
 }  // namespace
@@ -123,44 +129,37 @@ std::unique_ptr<ContentDecoder::Coding> CodingNamed(const std::string& name) {
 ContentDecoder::ContentDecoder(absl::string_view codings, size_t bytes_max) : bytes_max_(bytes_max) {
   std::vector<absl::string_view> names = absl::StrSplit(codings, absl::ByAnyChar(", \t"), absl::SkipEmpty());
   for (; !names.empty() && codings_.size() < kCodingsMax; names.pop_back()) {
-    if (auto coding = CodingNamed(absl::AsciiStrToLower(names.back()))) codings_.push_back(std::move(coding));
+    absl::StatusOr<std::unique_ptr<Coding>> coding = CodingNamed(absl::AsciiStrToLower(names.back()));
+    if (!coding.ok()) problem_ = std::string(coding.status().message());
+    if (coding.ok() && *coding != nullptr) codings_.push_back(*std::move(coding));
   }
 }
 
 ContentDecoder::~ContentDecoder() = default;
 
-void ContentDecoder::Add(absl::string_view bytes) {
-  if (!codings_.empty()) body_.append(bytes.data(), std::min(bytes.size(), bytes_max_ - body_.size()));
-  Decode(0, bytes);
-}
-
 void ContentDecoder::Decode(size_t layer, absl::string_view bytes) {
+  if (!problem_.empty()) return;
   if (layer == codings_.size()) {
     content_.append(bytes.data(), std::min(bytes.size(), bytes_max_ - content_.size()));
     return;
   }
   Coding& coding = *codings_[layer];
   std::array<uint8_t, kDecodingStepBytes> buffer;
-  for (bool more = !bytes.empty(); more && !damaged_ && decoded_bytes_ < kDecodedBytesMax;) {
+  for (bool more = !bytes.empty(); more && problem_.empty() && decoded_bytes_ < kDecodedBytesMax;) {
     if (coding.state == Coding::State::kEnded && std::ranges::all_of(bytes, IsPadding)) return;
     std::span<uint8_t> room = buffer;
     coding.state = coding.Step(bytes, room);
     const size_t size = buffer.size() - room.size();
     Decode(layer + 1, {reinterpret_cast<const char*>(buffer.data()), size});
     decoded_bytes_ += size;
-    damaged_ |= coding.state == Coding::State::kInvalid;
+    if (coding.state == Coding::State::kInvalid) problem_ = "its compressed content is damaged";
     more = !bytes.empty() || room.empty();
   }
 }
 
-bool ContentDecoder::IsPlainText() const {
-  const auto is_binary = [](unsigned char byte) { return absl::ascii_iscntrl(byte) && !absl::ascii_isspace(byte); };
-  return damaged_ && std::ranges::none_of(body_, is_binary) && IsUtf8(CutText(body_, bytes_max_ - 1));
-}
-
 std::string ContentDecoder::Problem() const {
-  if (damaged_) return IsPlainText() ? "" : "its compressed content is damaged";
-  if (body_.empty() || decoded_bytes_ >= kDecodedBytesMax) return "";
+  if (!problem_.empty() || decoded_bytes_ >= kDecodedBytesMax) return problem_;
+  if (codings_.empty() || codings_.front()->state == Coding::State::kNew) return "";  // an empty body is not compressed
   const auto ended = [](const auto& coding) { return coding->state == Coding::State::kEnded; };
   return std::ranges::all_of(codings_, ended) ? "" : "its compressed content breaks off";
 }

@@ -1,5 +1,5 @@
-// Undoes an answer's Content-Encoding. libcurl could do that, but it hangs up on a coding that it can't undo, which
-// would end the handler. Needs LoadLibcurl.
+// Undoes an answer's Content-Encoding. libcurl could do that, but it takes compressed content that breaks off for
+// complete, in every coding, as when a proxy passes on what a handler wrote before it crashed. Needs LoadLibcurl.
 #ifndef FILA_CLIENT_CLI_POST_CONTENT_CODING_H_
 #define FILA_CLIENT_CLI_POST_CONTENT_CODING_H_
 
@@ -21,24 +21,22 @@ class ContentDecoder {
   ContentDecoder(absl::string_view codings, size_t bytes_max);
   ~ContentDecoder();
 
-  void Add(absl::string_view bytes);
+  void Add(absl::string_view bytes) { Decode(0, bytes); }
   // Whether more of the body would only be checked.
-  bool full() const { return (damaged_ ? body_ : content_).size() == bytes_max_; }
+  bool full() const { return !problem_.empty() || content_.size() == bytes_max_; }
 
-  // Call these at the end of the body. Plain text that only claims to be compressed is its own content.
+  // Call these at the end of the body.
   std::string Problem() const;  // empty if it is intact
-  const std::string& Content() const { return IsPlainText() ? body_ : content_; }
+  const std::string& Content() const { return content_; }
 
  private:
   void Decode(size_t layer, absl::string_view bytes);
-  bool IsPlainText() const;
 
   const size_t bytes_max_;
   std::vector<std::unique_ptr<Coding>> codings_;  // the outermost first
-  std::string body_;                              // its start, as it came
   std::string content_;
   size_t decoded_bytes_ = 0;
-  bool damaged_ = false;
+  std::string problem_;  // ends the decoding
 };
 
 }  // namespace fila::cli

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "client/cli/post/libcurl.h"
 
 namespace fila::cli {
 namespace {
@@ -57,10 +58,8 @@ std::string PercentEncodedBeyondAscii(absl::string_view text) {
 }
 
 std::optional<absl::Time> ParseHttpDate(absl::string_view text) {
-  for (const char* format : {"%a, %d %b %Y %H:%M:%S GMT", "%A, %d-%b-%y %H:%M:%S GMT", "%a %b %d %H:%M:%S %Y"}) {
-    if (absl::Time time; absl::ParseTime(format, text, &time, nullptr)) return time;
-  }
-  return std::nullopt;
+  const time_t seconds = FILA_LOADED(curl_getdate)(std::string(text).c_str(), nullptr);
+  return seconds < 0 ? std::nullopt : std::optional(absl::FromTimeT(seconds));
 }
 
 std::optional<absl::Duration> ParseRetryAfter(absl::string_view text, absl::Time now) {

@@ -1,4 +1,4 @@
-// Reads header fields of HTTP. Pure. Errors never quote the text, because it can contain secrets.
+// Reads header fields of HTTP. Errors never quote the text, because it can contain secrets.
 #ifndef FILA_CLIENT_CLI_POST_HTTP_TEXT_H_
 #define FILA_CLIENT_CLI_POST_HTTP_TEXT_H_
 
@@ -25,10 +25,10 @@ absl::StatusOr<HttpFields> ParseHttpFields(absl::string_view text);
 std::string PercentEncoded(absl::string_view text);
 std::string PercentEncodedBeyondAscii(absl::string_view text);  // leaves ASCII as it is
 
-// Takes the three formats of RFC 9110, section 5.6.7.
+// Takes the three formats of RFC 9110, section 5.6.7. Needs LoadLibcurl.
 std::optional<absl::Time> ParseHttpDate(absl::string_view text);
 
-// Seconds, also with a fraction, or a date, which can be in the past.
+// Seconds, also with a fraction, or a date, which can be in the past. Needs LoadLibcurl.
 std::optional<absl::Duration> ParseRetryAfter(absl::string_view text, absl::Time now);
 
 }  // namespace fila::cli

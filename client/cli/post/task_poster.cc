@@ -106,7 +106,9 @@ client::Verdict TaskPoster::Post(const v1::LeasedTask& task, const std::stop_tok
   using Kind = client::Verdict::Kind;
   EndpointHealth::Ticket ticket = outage_.Begin(task.task_id(), worker);
   if (ticket.put_off) {
-    return {.kind = Kind::kSnooze, .reason = kPutOffReason, .delay = *ticket.put_off, .passed_over = true};
+    client::Verdict put_off = client::Verdict::Snooze(*ticket.put_off, kPutOffReason);
+    put_off.passed_over = true;
+    return put_off;
   }
   std::stop_source either;
   const std::stop_callback on_stop(stop, [&either] { either.request_stop(); });
@@ -125,8 +127,8 @@ client::Verdict TaskPoster::Post(const v1::LeasedTask& task, const std::stop_tok
   if (verdict.whole_group && status == 429 && !task.group().empty()) ticket.name = "\ngroup " + task.group();
   const Reply reply = either.stop_requested() ? Reply::kNothing : ReplyOf(status, verdict.kind);
   const std::optional<absl::Duration> excuse = outage_.End(ticket, reply, verdict);
-  if (verdict.kind == Kind::kNotBegun) return {.kind = Kind::kNotBegun};
-  if (excuse && verdict.kind == Kind::kNack) return {.kind = Kind::kSnooze, .reason = verdict.reason, .delay = *excuse};
+  if (verdict.kind == Kind::kNotBegun) return client::Verdict::NotBegun();
+  if (excuse && verdict.kind == Kind::kNack) return client::Verdict::Snooze(*excuse, verdict.reason);
   return verdict;
 }
 
@@ -147,12 +149,12 @@ HttpRequest TaskPoster::RequestFor(const v1::LeasedTask& task) const {
 }
 
 client::Verdict TaskPoster::Judge(const HttpRequest& request, HttpAnswer answer) const {
-  using Kind = client::Verdict::Kind;
-  if (!answer.sent) return {.kind = Kind::kNotBegun, .reason = answer.problem};
+  using client::Verdict;
+  if (!answer.sent) return Verdict::NotBegun(answer.problem);
   const bool success = answer.status / 100 == 2;
-  if (success && answer.problem.empty()) return {.result = std::move(answer.body)};
+  if (success && answer.problem.empty()) return Verdict::Done(std::move(answer.body));
   if (!answer.problem.empty() && (success || answer.status == 0)) {
-    return {.kind = Kind::kNack, .reason = "the endpoint gave no complete answer: " + answer.problem};
+    return Verdict::Retry("the endpoint gave no complete answer: " + answer.problem);
   }
   const std::string detail = answer.status / 100 == 3 ? "redirects are not followed" : Excerpt(answer.body);
   const std::string reason =
@@ -162,15 +164,13 @@ client::Verdict TaskPoster::Judge(const HttpRequest& request, HttpAnswer answer)
   const std::optional<absl::Duration> asked =
       ParseRetryAfter(answer.retry_after, ParseHttpDate(answer.date).value_or(absl::Now()));
   if (asked && (answer.status == 429 || answer.status == 503)) {
-    return {.kind = Kind::kSnooze,
-            .reason = reason,
-            .delay = std::clamp(*asked, kRetryAfterMin, kRetryAfterMax),
-            .whole_group = options_.settings.snooze_group};
+    Verdict snooze = Verdict::Snooze(std::clamp(*asked, kRetryAfterMin, kRetryAfterMax), reason);
+    snooze.whole_group = options_.settings.snooze_group;
+    return snooze;
   }
-  return {.kind = Kind::kNack,
-          .reason = reason,
-          .reject = answer.status == 422,
-          .stack_trace = AsStackTrace(absl::StrReplaceAll(answer.body, hidden_))};
+  Verdict failed = answer.status == 422 ? Verdict::Reject(reason) : Verdict::Retry(reason);
+  failed.stack_trace = AsStackTrace(absl::StrReplaceAll(answer.body, hidden_));
+  return failed;
 }
 
 std::string TaskPoster::Excerpt(const std::string& body) const {

@@ -129,7 +129,7 @@ HttpFields WebhookFields(const v1::LeasedTask& task, const WebhookOptions& optio
   add("fila-attempt", absl::StrCat(task.attempt()));
   add("fila-snoozes", absl::StrCat(task.snoozes()));
   add("fila-group", PercentEncoded(task.group()));
-  if (task.has_priority()) add("fila-priority", absl::StrCat(task.priority()));
+  add("fila-priority", absl::StrCat(task.priority()));
   add("fila-lease-token", absl::StrCat(task.lease_token()));
   add("fila-set", PercentEncoded(task.set()));
   if (options.task_headers != "off") {

@@ -103,7 +103,7 @@ int RunDlqList(const Common& common, const DlqSettings& settings, Console& conso
   if (settings.tasks.cause.empty()) request.mutable_filter()->add_states(v1::TASK_STATE_DEAD);
   request.set_with_preview(common.format == Format::kPeople);
   for (const auto& page : client::Pages(client, &client::Client::ListTasks, request)) {
-    if (!page.ok()) return FailNamed(console, "dlq list", WithUpgradeHint(page.status(), settings.tasks));
+    if (!page.ok()) return FailNamed(console, "dlq list", page.status());
     for (const v1::ListedTask& listed : page->tasks()) {
       if (common.format == Format::kJson) {
         console.out << Print(ToJson(listed.task())) << '\n';
@@ -127,7 +127,7 @@ int RunDlqCauses(const Common& common, const DlqSettings& settings, Console& con
   request.set_max_causes(static_cast<uint32_t>(settings.tasks.limit));
   request.set_max_tasks(settings.counted_max);
   const auto listed = client.ListCauses(std::move(request));
-  if (!listed.ok()) return FailNamed(console, "dlq causes", WithUpgradeHint(listed.status(), settings.tasks));
+  if (!listed.ok()) return FailNamed(console, "dlq causes", listed.status());
   std::vector<std::vector<std::string>> rows = {{"cause", "tasks", "last died", "example", "reason"}};
   uint64_t shown = 0;
   for (const v1::Cause& cause : listed->causes()) {
@@ -158,15 +158,12 @@ int RunDlqCancel(const Common& common, const DlqSettings& settings, Console& con
 
 int RunDlqRedrive(const Common& common, const DlqSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
-  if (const auto known = CheckNodeKnowsSpan(client, settings.tasks); !known.ok()) {
-    return FailNamed(console, "dlq redrive", known);
-  }
   v1::RedriveTasksResponse sum;
   const absl::Status status =
       settings.tasks.task_ids.empty() ? RedriveFound(client, settings, &sum) : RedriveNamed(client, settings, &sum);
   if (!status.ok()) {
     if (sum.redriven() > 0) console.err << "fila: dlq redrive: redriven " << sum.redriven() << ", then:\n";
-    return FailNamed(console, "dlq redrive", WithUpgradeHint(status, settings.tasks));
+    return FailNamed(console, "dlq redrive", status);
   }
   if (common.format == Format::kJson) {
     console.out << Print(ToJson(sum)) << std::endl;

@@ -12,7 +12,6 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "client/cli/base/interruptible_input.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
@@ -27,6 +26,7 @@
 #include "common/base/uuid.h"
 #include "common/proto/proto_time.h"
 #include "common/text/names.h"
+#include "common/text/text_file.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {
@@ -42,7 +42,7 @@ struct EnqueueSettings {
   std::optional<absl::Time> at;
   TaskFields task;
   uint64_t count = 1;
-  InputKind kind = InputKind::kDetect;
+  std::optional<InputKind> kind;  // by default, lines are text, and files keep their bytes
   bool skip_blank = false;
   enum class Source { kText, kLines, kFiles } source = Source::kText;
   enum class Until { kAdded, kEnded } until = Until::kAdded;  // kEnded: wait for the task's result
@@ -115,7 +115,6 @@ class OrderedSender {
         settings_(settings),
         console_(console),
         progress_(console, "enqueue", total),
-        trace_(console),
         client_(OptionsOf(common)) {}
 
   // Sends a task. Returns false, without sending it, if stdout can't be written: nobody would see the receipt.
@@ -127,20 +126,19 @@ class OrderedSender {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [&] {
       const size_t in_flight = bytes_ + slots_.size() * kBytesBesidePayload;
-      return slots_.empty() ||
-             (slots_.size() < window_tasks && in_flight + bytes <= window_bytes_ && first_ >= resent_until_);
+      return slots_.empty() || (slots_.size() < window_tasks && in_flight + bytes <= window_bytes_);
     });
     if (!output_.ok()) return false;
     bytes_ += bytes;
     const uint64_t number = first_ + slots_.size();
     v1::NewTask task = MakeTask(settings_, std::move(payload));
     slots_.push_back({.position = position, .bytes = bytes, .task_id = task.task_id(), .result = std::nullopt});
-    if (trace_.active()) {
-      slots_.back().untraced = std::make_unique<v1::NewTask>(task);
-      trace_.Stamp(&task);
-    }
     lock.unlock();
-    Submit(number, std::move(task));
+    trace_.Stamp(&task);
+    const absl::Status accepted = client_.EnqueueAsync(
+        settings_.queue, std::move(task),
+        [this, number](absl::StatusOr<client::Enqueued> result) { Put(number, std::move(result)); });
+    if (!accepted.ok()) Put(number, accepted);
     return true;
   }
 
@@ -192,15 +190,7 @@ class OrderedSender {
     std::string task_id;
     std::optional<absl::StatusOr<client::Enqueued>> result;
     std::chrono::steady_clock::time_point sent_at = std::chrono::steady_clock::now();
-    std::unique_ptr<v1::NewTask> untraced = nullptr;  // to send if its trace context is refused
   };
-
-  void Submit(uint64_t number, v1::NewTask task) {
-    const absl::Status accepted = client_.EnqueueAsync(
-        settings_.queue, std::move(task),
-        [this, number](absl::StatusOr<client::Enqueued> result) { Put(number, std::move(result)); });
-    if (!accepted.ok()) Put(number, accepted);
-  }
 
   // A task's timeout runs while it waits behind others. So send only as much ahead as the link carries well within it.
   void AdaptWindow(const Slot& confirmed) {
@@ -211,13 +201,7 @@ class OrderedSender {
   }
 
   void Put(uint64_t number, absl::StatusOr<client::Enqueued> result) {
-    std::unique_lock lock(mutex_);
-    if (slots_[number - first_].untraced != nullptr && trace_.Refused(result.status())) {
-      const std::unique_ptr<v1::NewTask> task = std::move(slots_[number - first_].untraced);
-      resent_until_ = first_ + slots_.size();
-      lock.unlock();
-      return Submit(number, std::move(*task));
-    }
+    std::lock_guard lock(mutex_);
     slots_[number - first_].result = std::move(result);
     if (number != first_) return;
     while (!slots_.empty() && slots_.front().result.has_value()) {
@@ -261,8 +245,7 @@ class OrderedSender {
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<Slot> slots_;
-  uint64_t first_ = 1;         // number of the task in the first slot
-  uint64_t resent_until_ = 0;  // new tasks wait for those before this number, so that they don't overtake them
+  uint64_t first_ = 1;  // number of the task in the first slot
   size_t bytes_ = 0;
   size_t window_bytes_ = kWindowBytesFirst;
   uint64_t failed_ = 0;
@@ -270,32 +253,27 @@ class OrderedSender {
   absl::Status output_;   // the result of writing to stdout
   int exit_code_ = kExitDone;
   Progress progress_;
-  CallerTrace trace_;
+  const CallerTrace trace_;
   client::Client client_;  // last, because its callbacks use the other members
 };
 
 enum class Ending { kEnd, kUnreadable, kStopped };
 
-// Input that keeps its bytes can still have a byte-order mark and a carriage return here.
-bool IsBlankLine(absl::string_view line) {
-  return absl::StripAsciiWhitespace(absl::StripPrefix(line, "\xef\xbb\xbf")).empty();
-}
+// Raw input can still have a byte-order mark and a carriage return here.
+bool IsBlankLine(std::string_view line) { return std::ranges::all_of(WithoutMark(line), absl::ascii_isspace); }
 
 // Sends the lines of stdin. Does not send a line that was cut off by the signal.
 Ending SendLines(OrderedSender& sender, const EnqueueSettings& settings, const std::atomic<bool>& stopped,
                  const Console& console) {
-  LineReader reader(*console.in.rdbuf(), settings.kind, [&sender](const std::string& what) {
-    sender.Say(what + "; --text reads the input as Windows text, and --raw turns this warning off");
-  });
+  LineReader reader(*console.in.rdbuf(), settings.kind.value_or(InputKind::kText));
   bool warned = false;
-  uint64_t number = 0;
   while (std::optional<absl::StatusOr<std::string>> line = reader.Next()) {
-    ++number;
+    if (stopped) return Ending::kStopped;
+    const uint64_t number = reader.line();
     if (!line->ok() && !absl::IsInvalidArgument(line->status())) {
       sender.Say(absl::StrCat("stdin ", line->status().message()));
       return Ending::kUnreadable;
     }
-    if (stopped) return Ending::kStopped;
     if (line->ok() && IsBlankLine(**line)) {
       if (settings.skip_blank) continue;
       if (!warned) {
@@ -310,7 +288,7 @@ Ending SendLines(OrderedSender& sender, const EnqueueSettings& settings, const s
 }
 
 // A file can contain anything, so it keeps its bytes unless --text is given.
-absl::StatusOr<std::string> PayloadOf(const std::string& path, InputKind kind, Console& console) {
+absl::StatusOr<std::string> PayloadOf(const std::string& path, std::optional<InputKind> kind, Console& console) {
   absl::StatusOr<std::string> payload = ReadPayload(path, console);
   if (payload.ok() && kind == InputKind::kText) payload = DecodeText(*payload);
   return payload;
@@ -410,13 +388,11 @@ int SendOne(const Common& common, const EnqueueSettings& settings, std::string p
     }
     changed.notify_all();
   };
-  for (CallerTrace trace(console);;) {
-    trace.Stamp(request.mutable_tasks(0));
-    client->EnqueueBatchAsync(request, on_answer);
+  CallerTrace().Stamp(request.mutable_tasks(0));
+  client->EnqueueBatchAsync(request, on_answer);
+  {
     std::unique_lock lock(mutex);
     changed.wait(lock, [&] { return stopped || result.has_value(); });
-    if (stopped || !trace.Refused(result->status())) break;
-    result.reset();
   }
   client = nullptr;  // ends the call if it is unfinished; its status then says whether it was sent
   std::lock_guard lock(mutex);
@@ -578,8 +554,11 @@ void DeclareEnqueue(Command fila) {
       .Type("FILE")
       .Excludes(payload);
   const Option as_text =
-      command.Flag("--text", to.kind, InputKind::kText, "read stdin or the files as Windows text: CRLF, UTF-16");
-  command.Flag("--raw", to.kind, InputKind::kRaw, "keep the bytes of lines that look like Windows text")
+      command.Flag("--text", to.kind, std::optional(InputKind::kText),
+                   "read the files as UTF-8 text, like stdin: drop a byte-order mark, and the CR of each CRLF");
+  command
+      .Flag("--raw", to.kind, std::optional(InputKind::kRaw),
+            "keep every byte of stdin's lines, which then need not be UTF-8")
       .Excludes(as_text);
   command.Flag("--skip-blank", to.skip_blank, "skip lines of stdin that are empty or have only spaces and tabs");
   const Option delay = DeclareTaskFields(command, to.task);

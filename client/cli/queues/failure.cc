@@ -37,9 +37,7 @@ absl::StatusOr<v1::ListFailuresResponse> FailuresEverywhere(client::Client& clie
   request.set_cause(filter.cause());
   request.set_max_causes(static_cast<uint32_t>(settings.tasks.limit));
   request.set_max_tasks(settings.counted_max);
-  auto listed = client.ListFailures(std::move(request));
-  if (!absl::IsUnimplemented(listed.status())) return listed;
-  return absl::FailedPreconditionError("this needs version 0.6.0 on the node; until then, use fila dlq causes QUEUE");
+  return client.ListFailures(std::move(request));
 }
 
 // Adds all but the count.
@@ -69,10 +67,10 @@ absl::StatusOr<v1::ListFailuresResponse> FailuresOfQueue(client::Client& client,
   *request.mutable_filter() = FilterOf(settings.tasks);
   request.mutable_filter()->add_states(v1::TASK_STATE_RETRYING);
   const auto retries = client.ListCauses(request);
-  if (!retries.ok()) return WithUpgradeHint(retries.status(), {.states = {"retrying"}});
+  if (!retries.ok()) return retries.status();
   request.mutable_filter()->clear_states();
   const auto dead = client.ListCauses(request);
-  if (!dead.ok()) return WithUpgradeHint(dead.status(), settings.tasks);
+  if (!dead.ok()) return dead.status();
 
   std::map<std::string, v1::Failure> by_kind;
   for (const v1::Cause& cause : retries->causes()) MergeCause(cause, by_kind).set_retrying(cause.tasks());
@@ -214,7 +212,7 @@ int RemedyQueues(const Common& common, const TasksSettings& chosen, Console& con
     }
     tasks.queue = queue;
     uint64_t changed = 0;
-    const absl::Status status = WithUpgradeHint(remedy.apply(client, tasks, &changed), tasks);
+    const absl::Status status = remedy.apply(client, tasks, &changed);
     total += changed;
     if (changed > 0) {
       console.out << (common.format == Format::kJson ? Print({{"queue", queue}, {remedy.key, changed}})

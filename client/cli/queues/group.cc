@@ -108,9 +108,6 @@ int ChangeGroup(const Common& common, const GroupArguments& arguments, Console& 
   const auto updated = client.UpdateGroup(request);
   const int exit_code = Report<v1::UpdateGroupResponse>(common, console, what, updated, OwnSettingsTable);
   if (!updated.ok()) return exit_code;
-  const std::string command =
-      absl::StrCat("fila group update ", arguments.queue, " --group=", ShellWord(arguments.group));
-  NoteRoundedRate(console, {.command = command}, request.settings().rate(), updated->settings().rate());
   Leftovers left(common, console, arguments.queue);
   const v1::GroupSettings& asked = request.settings();
   left.LimitsOfQueue(asked);

@@ -1,62 +1,37 @@
 #include "client/cli/queues/json_objects.h"
 
 #include <algorithm>
-#include <array>
 #include <istream>
 #include <string_view>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/text/text_file.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {
 namespace {
 
 constexpr size_t kObjectBytesMax = size_t{64} << 20;  // a payload has up to 8 MiB, and an escaped byte takes six
-constexpr std::streamsize kDecodedPieceBytes = 4 << 10;
-constexpr size_t kCharacterBytesMax = 4;
+constexpr std::streamsize kJsonPieceBytes = 4 << 10;
 // With the bytes of a byte-order mark: files that were joined have several.
 constexpr std::string_view kSeparators = " \t\r\n,\xef\xbb\xbf";
 constexpr char kCutShort[] = "the input ends too early; was it cut short?";
 
 }  // namespace
 
-// Waits for one byte, and takes what came with it.
-bool JsonObjects::ReadPiece() {
+// Waits for one byte, and puts all that came with it into text_, which is empty.
+void JsonObjects::ReadPiece() {
   try {
-    if (in_.sgetc() == traits_type::eof()) return false;
-    std::array<char, kDecodedPieceBytes> piece{};
-    const std::streamsize size =
-        in_.sgetn(piece.data(), std::clamp<std::streamsize>(in_.in_avail(), 1, kDecodedPieceBytes));
-    undecoded_.append(piece.data(), static_cast<size_t>(size));
-    return true;
+    ended_ = in_.sgetc() == traits_type::eof();
+    if (ended_) return;
+    const std::streamsize ready = std::clamp<std::streamsize>(in_.in_avail(), 1, kJsonPieceBytes);
+    text_.resize(static_cast<size_t>(ready));
+    text_.resize(static_cast<size_t>(in_.sgetn(text_.data(), ready)));
   } catch (const std::ios_base::failure&) {
+    text_.clear();
     problem_ = "the input can't be read";
-    return false;
   }
-}
-
-// Moves the whole characters at the start of undecoded_ to text_, which is empty.
-void JsonObjects::DecodePiece() {
-  if (!encoding_.has_value()) {
-    if (undecoded_.size() < kCharacterBytesMax && !ended_) return;
-    encoding_ = ExamineStart(undecoded_).encoding;
-  }
-  if (*encoding_ == Encoding::kBytes) return text_.swap(undecoded_);
-  // DecodeAs drops a leading U+FEFF, which could belong to a payload here. So give it another one to drop.
-  const std::string mark = *encoding_ == Encoding::kUtf16Big ? "\xfe\xff" : "\xff\xfe";
-  for (size_t size = undecoded_.size(); size > 0; --size) {
-    absl::StatusOr<std::string> text = DecodeAs(*encoding_, mark + undecoded_.substr(0, size));
-    if (text.ok()) {
-      text_ = *std::move(text);
-      undecoded_.erase(0, size);
-      return;
-    }
-    // Fewer bytes can be the start of a character.
-    if (size == 1 && undecoded_.size() >= kCharacterBytesMax)
-      problem_ = absl::StrCat("the input ", text.status().message());
-  }
-  if (ended_ && !undecoded_.empty() && problem_.empty()) problem_ = kCutShort;
 }
 
 JsonObjects::int_type JsonObjects::underflow() {
@@ -65,10 +40,7 @@ JsonObjects::int_type JsonObjects::underflow() {
   if (object_bytes_ > kObjectBytesMax) problem_ = "this is over 64 MiB, which is more than any task";
   text_.clear();
   counted_ = 0;
-  while (text_.empty() && !ended_ && problem_.empty()) {
-    ended_ = !ReadPiece();
-    DecodePiece();
-  }
+  if (!ended_ && problem_.empty()) ReadPiece();
   setg(text_.data(), text_.data(), text_.data() + text_.size());
   return text_.empty() ? traits_type::eof() : traits_type::to_int_type(text_[0]);
 }
@@ -101,21 +73,22 @@ absl::StatusOr<bool> JsonObjects::Next(nlohmann::json& object) {
       return true;
     } catch (const nlohmann::json::exception& error) {
       // The parser's own message would quote the payload.
-      if (!text_.empty()) {
-        if (absl::StrContains(error.what(), "ill-formed UTF-8")) {
-          return absl::InvalidArgumentError("this is not UTF-8, perhaps Windows-1252; save the file as UTF-8");
-        }
-        sungetc();
-        return absl::InvalidArgumentError(absl::StrCat(
-            "this is not valid JSON", CountLines() == object_line_ ? "" : absl::StrCat("; see line ", line_)));
+      if (absl::StrContains(error.what(), "ill-formed UTF-8") && !text_.empty()) {
+        return absl::InvalidArgumentError(absl::StrCat("this ", kIsNotUtf8));
       }
     }
-  } else if (first != traits_type::eof()) {
-    return absl::InvalidArgumentError("this is not a JSON object; save tasks with fila task list --json --payload");
-  } else if (!in_array_ && problem_.empty()) {
-    return false;
   }
-  return absl::InvalidArgumentError(problem_.empty() ? kCutShort : problem_);
+  if (text_.empty()) {
+    if (first == traits_type::eof() && !in_array_ && problem_.empty()) return false;
+    return absl::InvalidArgumentError(problem_.empty() ? kCutShort : problem_);
+  }
+  if (absl::StrContains(text_, '\0')) return absl::InvalidArgumentError(absl::StrCat("the input ", kHasZeroByte));
+  if (first != '{') {
+    return absl::InvalidArgumentError("this is not a JSON object; save tasks with fila task list --json --payload");
+  }
+  sungetc();
+  return absl::InvalidArgumentError(
+      absl::StrCat("this is not valid JSON", CountLines() == object_line_ ? "" : absl::StrCat("; see line ", line_)));
 }
 
 bool JsonObjects::Drained() {

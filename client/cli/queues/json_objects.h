@@ -3,17 +3,15 @@
 #define FILA_CLIENT_CLI_QUEUES_JSON_OBJECTS_H_
 
 #include <cstdint>
-#include <optional>
 #include <streambuf>
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "common/text/text_file.h"
 #include "nlohmann/json_fwd.hpp"
 
 namespace fila::cli {
 
-// The objects can follow each other or stand in arrays, with any layout, in UTF-8 or UTF-16. Keeps only one in memory,
+// The objects can follow each other or stand in arrays, with any layout, in UTF-8. Keeps only one in memory,
 // even if all are on one line. Not thread-safe.
 class JsonObjects final : private std::streambuf {
  public:
@@ -28,15 +26,12 @@ class JsonObjects final : private std::streambuf {
 
  private:
   int_type underflow() override;
-  bool ReadPiece();
-  void DecodePiece();
+  void ReadPiece();
   uint64_t CountLines();
   int_type SkipSeparators();
 
   std::streambuf& in_;
-  std::optional<Encoding> encoding_;
-  std::string undecoded_;
-  std::string text_;    // the decoded piece that the parser reads
+  std::string text_;    // the piece that the parser reads
   size_t counted_ = 0;  // line_ is the line of this position in text_
   uint64_t line_ = 1;
   uint64_t object_line_ = 1;

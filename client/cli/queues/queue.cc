@@ -36,7 +36,7 @@ std::vector<std::string> Row(const Counts& counts) {
           absl::StrCat(counts.dead()),
           counts.ready() > 0 ? Age(counts.oldest_age()) : "-",
           PausedIn(counts),
-          counts.has_demand() ? absl::StrCat(counts.demand()) : "?",
+          absl::StrCat(counts.demand()),
           counts.has_workers() ? absl::StrCat(counts.workers()) : "?",
           counts.has_retrying() ? absl::StrCat(counts.retrying()) : "?"};
 }

@@ -6,7 +6,6 @@
 #include "client/cli/queues/notes.h"
 #include "client/cli/queues/queue_keys.h"
 #include "client/cli/queues/setting_notes.h"
-#include "client/cpp/base/failure.h"
 
 namespace fila::cli {
 namespace {
@@ -24,32 +23,16 @@ struct QueueChangeSettings {
   bool force = false;
 };
 
-// An older node ignores these settings. If they are all that an update has, it refuses that as empty.
-template <typename Response>
-bool LacksHistory(const v1::QueueSettings& asked, const absl::StatusOr<Response>& response) {
-  if (!asked.has_keep_done() && !asked.has_keep_done_bytes()) return false;
-  return response.ok() ? !response->settings().has_keep_done()
-                       : client::ReasonOf(response.status()) == "SETTINGS_EMPTY";
-}
-
-int FailWithoutHistory(Console& console, const std::string& what) {
-  return Fail(
-      console, what,
-      absl::FailedPreconditionError(
-          "the queue keeps no history: --keep-done needs version 0.4.0 on all nodes; other settings are saved"));
-}
-
 int RunQueueCreate(const Common& common, const QueueChangeSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
   v1::CreateQueueRequest request;
   request.set_queue(settings.queue);
   *request.mutable_settings() = settings.asked;
   const auto created = client.CreateQueue(request);
-  if (LacksHistory(request.settings(), created)) return FailWithoutHistory(console, "queue create");
   const int exit_code = Report<v1::CreateQueueResponse>(
       common, console, "queue create", created, [](const auto& done) { return SettingsTable(done.settings()); });
   if (!created.ok()) return exit_code;
-  NoteAdjusted(console, settings.queue, request.settings(), created->settings());
+  NoteAdjusted(console, request.settings(), created->settings());
   return exit_code;
 }
 
@@ -62,16 +45,12 @@ int RunQueueUpdate(const Common& common, const QueueChangeSettings& settings, Co
   client::Client for_notes(OptionsForNotes(common));
   const auto before = StatsForNotes(for_notes, settings.queue);
   const auto updated = client.UpdateQueue(request);
-  if (LacksHistory(request.settings(), updated)) return FailWithoutHistory(console, "queue update");
   const int exit_code = Report<v1::UpdateQueueResponse>(
       common, console, "queue update", updated, [](const auto& done) { return SettingsTable(done.settings()); });
   if (!updated.ok()) return exit_code;
   NoteUpdate(for_notes, console, request, before ? std::optional(before->settings()) : std::nullopt,
              updated->settings());
-  if (!settings.existing || updated->applied_to_existing()) return exit_code;
-  return Fail(console, "queue update",
-              absl::FailedPreconditionError("the settings are saved, but not applied to the tasks in the queue: "
-                                            "--existing needs version 0.4.0 on all nodes; repeat the command then"));
+  return exit_code;
 }
 
 int RunQueuePause(const Common& common, const QueueChangeSettings& settings, Console& console) {

@@ -82,7 +82,7 @@ void ReadWaits(const Fields& fields, SavedTask& saved) {
     }
   }
   const bool snoozed = fields.IsPositive("snoozes");
-  const nlohmann::json* retrying = fields.Find("retrying");  // since 0.6.0
+  const nlohmann::json* retrying = fields.Find("retrying");  // older files lack it
   saved.begun = saved.state == v1::TASK_STATE_LEASED ||
                 (saved.state == v1::TASK_STATE_DELAYED && !has_delay && (snoozed || fields.IsPositive("attempt"))) ||
                 (saved.state == v1::TASK_STATE_READY && (snoozed || (retrying != nullptr && *retrying == true)));

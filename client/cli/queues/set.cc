@@ -73,12 +73,8 @@ int RunSetOpen(const Common& common, const SetSettings& settings, Console& conso
   request.set_count_redriven(settings.count_redriven);
   *request.mutable_abandon_after() = ToProto(settings.abandon_after);
   client::Client client(OptionsOf(common));
-  CallerTrace trace(console);
-  absl::StatusOr<v1::OpenSetResponse> opened;
-  do {
-    trace.Stamp(request.mutable_task());
-    opened = client.OpenSet(request);
-  } while (trace.Refused(opened.status()));
+  CallerTrace().Stamp(request.mutable_task());
+  const absl::StatusOr<v1::OpenSetResponse> opened = client.OpenSet(request);
   if (opened.ok() && opened->set().state() == v1::SET_STATE_FINISHED) {
     Note(console, "nothing was opened, because this set has finished; to free its name: fila set delete ",
          settings.name);

@@ -1,16 +1,13 @@
 #include "client/cli/queues/setting_notes.h"
 
 #include <algorithm>
-#include <cmath>
 #include <cstdint>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "client/cli/base/output.h"
 #include "client/cli/queues/notes.h"
 #include "common/proto/proto_time.h"
-#include "common/text/rate_text.h"
 
 namespace fila::cli {
 namespace {
@@ -116,23 +113,7 @@ void NoteOwnSettings(client::Client& client, Console& console, const std::string
 
 }  // namespace
 
-void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& applied) {
-  if (asked.per_second() == 0 || applied.per_second() == 0) return;
-  const double percent = (applied.per_second() / asked.per_second() - 1) * 100;
-  if (std::abs(percent) < 1e-6) return;  // storing a rate changes its last digits
-  const std::string wanted = RateInWords(asked.per_second());
-  Note(console, options.rate, " was rounded to ", RateInWords(applied.per_second()), ", which is ",
-       absl::StrFormat("%.2g%% %s", std::abs(percent), percent > 0 ? "more" : "less"), " than ", wanted,
-       "; for the exact rate, run this once all nodes have version 0.4.0: ", options.command, " ", options.rate, " ",
-       ShellWord(wanted), asked.burst() == 0 ? "" : absl::StrCat(" ", options.burst, " ", asked.burst()));
-}
-
-void NoteAdjusted(Console& console, const std::string& queue, const v1::QueueSettings& asked,
-                  const v1::QueueSettings& applied) {
-  const std::string command = "fila queue update " + queue;
-  NoteRoundedRate(console, {.command = command}, asked.rate(), applied.rate());
-  NoteRoundedRate(console, {.command = command, .rate = "--rate-per-group", .burst = "--burst-per-group"},
-                  asked.rate_per_group(), applied.rate_per_group());
+void NoteAdjusted(Console& console, const v1::QueueSettings& asked, const v1::QueueSettings& applied) {
   const absl::Duration least = FromProto(applied.retry_delay());
   const absl::Duration most = FromProto(applied.retry_delay_max());
   if ((asked.has_retry_delay() || asked.has_retry_delay_max()) && absl::ZeroDuration() < most && most < least) {
@@ -179,7 +160,7 @@ void NoteSets(const Common& common, Console& console, const std::string& queue) 
 void NoteUpdate(client::Client& client, Console& console, const v1::UpdateQueueRequest& request,
                 const std::optional<v1::QueueSettings>& before, const v1::QueueSettings& after) {
   const v1::QueueSettings& asked = request.settings();
-  NoteAdjusted(console, request.queue(), asked, after);
+  NoteAdjusted(console, asked, after);
   std::optional<v1::GetQueueStatsResponse> stats = StatsForNotes(client, request.queue());
   if (!stats) {
     if (request.apply_to_existing() || !(asked.has_default_ttl() || asked.has_dead_letter_retention())) return;

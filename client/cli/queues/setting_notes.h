@@ -11,17 +11,12 @@ namespace fila::cli {
 
 // The options that set a rate.
 struct RateOptions {
-  std::string command;  // such as "fila queue update mail"
   std::string rate = "--rate";
   std::string burst = "--burst";
 };
 
-// Writes a note to stderr if the nodes have rounded the rate.
-void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& applied);
-
 // Writes notes to stderr about settings that work otherwise than they were asked for.
-void NoteAdjusted(Console& console, const std::string& queue, const v1::QueueSettings& asked,
-                  const v1::QueueSettings& applied);
+void NoteAdjusted(Console& console, const v1::QueueSettings& asked, const v1::QueueSettings& applied);
 
 // Writes a note to stderr if a new rate has dropped the burst that was chosen before.
 void NoteResetBurst(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& before);

@@ -121,11 +121,6 @@ int RunTaskFind(const Common& common, const TaskSettings& settings, Console& con
   v1::FindTaskRequest request;
   request.set_task_id(settings.task_id);
   const auto found = client.FindTask(std::move(request));
-  if (absl::IsUnimplemented(found.status())) {
-    return Fail(console, "task find",
-                absl::FailedPreconditionError(
-                    "this needs version 0.6.0 on the node; until then, use fila task list --all-queues"));
-  }
   if (!found.ok()) return Fail(console, "task find", found.status());
   std::vector<std::vector<std::string>> rows = {{"queue", "state", "enqueued", "attempts", "error"}};
   for (const v1::Task& task : found->tasks()) {
@@ -183,7 +178,7 @@ int RunTaskStatus(const Common& common, const TaskSettings& settings, Console& c
   request.set_queue(settings.queue);
   request.set_task_id(settings.task_id);
   const auto status = client.GetTaskStatus(std::move(request));
-  if (!status.ok()) return FailForTask(settings, console, "task status", WithUpgradeHint(status.status()));
+  if (!status.ok()) return FailForTask(settings, console, "task status", status.status());
   return Report<v1::GetTaskStatusResponse>(common, console, "task status", status,
                                            [&console](const auto& got) { return StatusText(got, console); });
 }
@@ -200,7 +195,7 @@ int RunTaskRerun(const Common& common, const TaskSettings& settings, Console& co
     return Fail(console, "task rerun", copy.status(), "repeat it with --new-id " + ShellWord(request.new_task_id()));
   }
   if (!copy.ok()) {
-    const int exit_code = FailNamed(console, "task rerun", WithUpgradeHint(copy.status()));
+    const int exit_code = FailNamed(console, "task rerun", copy.status());
     if (exit_code == kExitNothing) Leftovers(common, console, settings.queue).NotStarted({settings.task_id});
     return exit_code;
   }

@@ -6,7 +6,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "client/cpp/base/failure.h"
 #include "common/proto/proto_time.h"
 #include "common/text/values.h"
 #include "common/time/time_text.h"
@@ -95,24 +94,6 @@ std::string ChoiceOfTasksProblem(const TasksSettings& settings) {
   if (!HasSpanOfFailures(settings)) return "";
   return "--since: and --until are about when a task failed or ended; add --retrying, or --state dead, done or "
          "cancelled";
-}
-
-absl::Status WithUpgradeHint(const absl::Status& status, const TasksSettings& settings) {
-  const std::string reason = client::ReasonOf(status);
-  const bool refused = reason == "STATE_NOT_LISTED" || reason == "STATES_NOT_ALLOWED" || reason == "ONLY_IN_HISTORY";
-  if (!refused && !absl::IsUnimplemented(status)) return status;
-  const char* need = "causes and the history need version 0.4.0";
-  if (HasSpanOfFailures(settings)) need = "--since and --until for dead letters need version 0.6.0";
-  if (ChoosesOnly(settings, "retrying")) need = "telling retries from other tasks needs version 0.6.0";
-  return absl::FailedPreconditionError(absl::StrCat(need, " on the node; nothing was done"));
-}
-
-absl::Status CheckNodeKnowsSpan(client::Client& client, const TasksSettings& settings) {
-  if (!HasSpanOfFailures(settings)) return absl::OkStatus();
-  v1::ListCausesRequest request;
-  request.set_queue(settings.queue);
-  request.set_max_tasks(1);
-  return WithUpgradeHint(client.ListCauses(std::move(request)).status(), settings);
 }
 
 void DeclareFilter(Command command, TasksSettings& to) {

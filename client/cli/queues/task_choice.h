@@ -55,11 +55,6 @@ std::string ChoiceOfTasksProblem(const TasksSettings& settings);
 // The same for --since and --until alone.
 std::string SpanProblem(const TasksSettings& settings);
 
-// Says in plain words if an older node has refused this choice of tasks, or does not know the call.
-absl::Status WithUpgradeHint(const absl::Status& status, const TasksSettings& settings = {});
-// Call this before a change. A node older than 0.4.0 would ignore a span, and change all dead letters.
-absl::Status CheckNodeKnowsSpan(client::Client& client, const TasksSettings& settings);
-
 void DeclareFilter(Command command, TasksSettings& to);
 void DeclareCause(Command command, TasksSettings& to);
 // --retrying, and a --cause that also applies to retries.

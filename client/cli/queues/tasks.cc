@@ -94,9 +94,6 @@ int ChangeTasks(const Common& common, const TasksSettings& settings, Console& co
                 const std::string& done, absl::StatusOr<Response> (client::Client::*call)(Request),
                 uint64_t (Response::*count)() const, void (Response::*set_count)(uint64_t)) {
   client::Client client(OptionsOf(common));
-  if (const auto known = CheckNodeKnowsSpan(client, settings); !known.ok()) {
-    return FailNamed(console, "task " + command, known);
-  }
   Request request;
   request.set_queue(settings.queue);
   v1::TaskSelection& selection = *request.mutable_selection();
@@ -115,7 +112,7 @@ int ChangeTasks(const Common& common, const TasksSettings& settings, Console& co
     const absl::StatusOr<Response> response = (client.*call)(request);
     if (!response.ok()) {
       if (changed > 0) console.err << "fila: task " << command << ": " << changed << " tasks are done, then:\n";
-      const int exit_code = FailNamed(console, "task " + command, WithUpgradeHint(response.status(), settings));
+      const int exit_code = FailNamed(console, "task " + command, response.status());
       if (exit_code == kExitNothing) Leftovers(common, console, settings.queue).QueueAmongIds(settings);
       return exit_code;
     }
@@ -193,7 +190,7 @@ int RunTaskList(const Common& common, const TasksSettings& settings, Console& co
   for (const std::string& queue : *queues) {
     const absl::StatusOr<bool> cut = ListQueue(client, queue, settings, common.format, show);
     if (settings.all_queues && absl::IsNotFound(cut.status())) continue;  // deleted meanwhile
-    if (!cut.ok()) return FailNamed(console, "task list", WithUpgradeHint(cut.status(), settings));
+    if (!cut.ok()) return FailNamed(console, "task list", cut.status());
     cut_short = cut_short || *cut;
   }
   if (common.format == Format::kPeople) {

@@ -114,7 +114,6 @@ class ChangeFinder {
  private:
   absl::Status TakeQueue(const std::string& name, const absl::StatusOr<v1::GetQueueStatsResponse>& stats) {
     if (!stats.ok()) return absl::IsNotFound(stats.status()) ? absl::OkStatus() : stats.status();
-    if (!stats->settings().has_keep_done()) return NodeTooOldForFiles();
     if (!stats->temporary()) now_.queues[name] = {stats->settings(), stats->kept_bytes()};
     return absl::OkStatus();
   }
@@ -170,11 +169,8 @@ class ChangeFinder {
       v1::CreateQueueRequest request;
       request.set_queue(name);
       *request.mutable_settings() = wanted.settings;
-      changes_.push_back(
-          {TableOfQueue(name), "create", DifferencesOf(v1::QueueSettings(), stored, named), [this, request] {
-             const auto created = client_.CreateQueue(request);
-             return created.ok() && !created->settings().has_keep_done() ? NodeTooOldForFiles() : created.status();
-           }});
+      changes_.push_back({TableOfQueue(name), "create", DifferencesOf(v1::QueueSettings(), stored, named),
+                          [this, request] { return client_.CreateQueue(request).status(); }});
       return absl::OkStatus();
     }
     const v1::QueueSettings& before = now->second.settings;

@@ -10,7 +10,6 @@ absl::StatusOr<ClusterQueues> ReadAllQueues(client::Client& client) {
   ClusterQueues all;
   for (const auto& page : client::Pages(client, &client::Client::ListQueues)) {
     if (!page.ok()) return page.status();
-    if (!page->has_default_settings()) return NodeTooOldForFiles();
     all.defaults = page->default_settings();
     for (const v1::QueueSummary& queue : page->queues()) {
       if (!queue.temporary()) all.queues[queue.queue()] = {queue.settings(), queue.kept_bytes()};
@@ -30,7 +29,6 @@ absl::StatusOr<std::map<std::string, v1::GroupSettings>> ReadOwnGroupSettings(cl
   for (const auto& page : client::Pages(client, &client::Client::ListGroups, request)) {
     if (absl::IsNotFound(page.status())) break;
     if (!page.ok()) return page.status();
-    if (page->total_groups() != 0) return NodeTooOldForFiles();  // it has ignored by_name
     for (const v1::GroupSummary& group : page->groups()) {
       if (group.settings().has_rate() || group.settings().has_max_leased()) all[group.group()] = group.settings();
     }
@@ -46,8 +44,6 @@ absl::StatusOr<std::map<std::string, v1::Schedule>> ReadAllSchedules(client::Cli
   }
   return all;
 }
-
-absl::Status NodeTooOldForFiles() { return absl::FailedPreconditionError("this needs version 0.4.0 on the node"); }
 
 std::string TableOfQueue(const std::string& queue) { return "queues." + TomlKey(queue); }
 

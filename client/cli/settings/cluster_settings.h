@@ -28,9 +28,6 @@ absl::StatusOr<std::map<std::string, v1::GroupSettings>> ReadOwnGroupSettings(cl
 
 absl::StatusOr<std::map<std::string, v1::Schedule>> ReadAllSchedules(client::Client& client);
 
-// The error for a node that can't tell all of this.
-absl::Status NodeTooOldForFiles();
-
 // The names of the file's tables, such as "queues.mail.groups.ana".
 std::string TableOfQueue(const std::string& queue);
 std::string TableOfGroup(const std::string& queue, const std::string& group);

@@ -68,9 +68,12 @@ std::string TomlDuration(absl::Duration duration) {
 // Storing a rate changes its digits from the ninth on.
 std::string TomlRate(double per_second) {
   if (per_second == 0) return "0";
-  const std::string words = RateInWords(per_second);
-  const bool exact = std::abs(ParseRate(words).value_or(0) - per_second) <= per_second * 1e-7;
-  return TomlText(exact ? words : absl::StrFormat("%.7g per second", per_second));
+  // Exports are compared in git, so a rate that three decimals can hold has this one spelling.
+  const std::string decimal = absl::StrCat(std::round(per_second * 1000) / 1000, " per second");
+  for (const std::string& words : {decimal, RateInWords(per_second)}) {
+    if (std::abs(ParseRate(words).value_or(0) - per_second) <= per_second * 1e-7) return TomlText(words);
+  }
+  return TomlText(absl::StrFormat("%.7g per second", per_second));
 }
 
 std::string TomlHeaders(const v1::NewTask& task) {

@@ -8,7 +8,6 @@
 #include <ostream>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
@@ -96,26 +95,17 @@ class TaskHandler {
     return absl::OkStatus();
   }
 
-  // Takes the worker's log. Report says all the rest in its own words.
-  void Log(const std::string& line) {
-    if (absl::StrContains(line, "a snooze needs")) progress_.Say(line);
-  }
-
   // Runs on the worker's threads.
   Verdict Handle(const v1::LeasedTask& task, const std::stop_token& stop, client::Worker& worker) {
-    if (settings_.keep_priority && !task.has_priority()) {
-      return BecomeUnusable("--then-keep priority needs version 0.4.0 on all nodes");
-    }
     if (!prints()) {
       const Turns::Turn turn(turns_, task.task_id(), stop);
-      if (!turn.held()) return {.kind = Verdict::Kind::kNack};  // the worker sends no verdict after a stop
+      if (!turn.held()) return Verdict::Retry("");  // the worker sends no verdict after a stop
       return shell_.has_value() ? RunCommand(task, stop, worker) : Post(task, stop, worker);
     }
     worker_ = &worker;
     const absl::Status shown = printer_.Begin(task);
-    if (!shown.ok()) return {.kind = Verdict::Kind::kNack, .reason = std::string(shown.message())};
-    const bool leave = settings_.after == WorkSettings::After::kLeave;
-    return {.kind = leave ? Verdict::Kind::kLeave : Verdict::Kind::kAck, .reason = ""};
+    if (!shown.ok()) return Verdict::Retry(std::string(shown.message()));
+    return settings_.after == WorkSettings::After::kLeave ? Verdict::Leave() : Verdict::Done();
   }
 
   // Whether it can handle more tasks.
@@ -234,9 +224,7 @@ class TaskHandler {
     progress_.Write(text);
   }
 
-  static Verdict Hurried() {
-    return {.kind = Verdict::Kind::kNack, .reason = "the worker was stopped", .delay = absl::ZeroDuration()};
-  }
+  static Verdict Hurried() { return Verdict::Retry("the worker was stopped", absl::ZeroDuration()); }
 
   Verdict Post(const v1::LeasedTask& task, const std::stop_token& stop, client::Worker& worker) {
     Verdict verdict = poster_->Post(task, stop, worker);
@@ -264,10 +252,10 @@ class TaskHandler {
     // Otherwise the task could be handed back for ever, without getting anywhere.
     if (problem.empty() && absl::IsInvalidArgument(saved)) return Verdict::Retry(std::string(saved.message()));
     if (problem.empty()) return ParseSnooze(end.snooze);
-    return {.kind = Verdict::Kind::kNack,
-            .reason = absl::StrCat("the command ", problem),
-            .reject = end.rejects,
-            .stack_trace = std::move(end.errors)};
+    const std::string reason = absl::StrCat("the command ", problem);
+    Verdict failed = end.rejects ? Verdict::Reject(reason) : Verdict::Retry(reason);
+    failed.stack_trace = std::move(end.errors);
+    return failed;
   }
 
   // The command can't learn of a refusal, so its user must.
@@ -284,7 +272,7 @@ class TaskHandler {
   // The worker stops, and the attempt does not count.
   Verdict BecomeUnusable(std::string reason) {
     unusable_ = true;
-    return {.kind = Verdict::Kind::kNotBegun, .reason = std::move(reason)};
+    return Verdict::NotBegun(std::move(reason));
   }
 
   // The most that a task can have as its result, or as its payload.
@@ -293,7 +281,7 @@ class TaskHandler {
   // The command's output, or the endpoint's answer, is the result of the task, or the next task.
   Verdict Succeed(const v1::LeasedTask& task, std::string output) const {
     const bool too_long = output.size() > OutputMax();
-    Verdict verdict;
+    Verdict verdict = Verdict::Done();
     if (settings_.then.empty()) {
       if (too_long) verdict.result_problem = "only the first 64 KiB of its output are kept as its result";
       output.resize(std::min(output.size(), client::kResultBytesMax));
@@ -301,9 +289,7 @@ class TaskHandler {
       return verdict;
     }
     if (too_long) {
-      return {.kind = Verdict::Kind::kNack,
-              .reason = "a follow-up task can never be added: the output has over 1 MiB, too much for a task",
-              .reject = true};
+      return Verdict::Reject("a follow-up task can never be added: the output has over 1 MiB, too much for a task");
     }
     v1::EnqueueRequest& next = verdict.follow_ups.emplace_back();
     next.set_queue(settings_.then);
@@ -390,14 +376,14 @@ class TaskHandler {
   int exit_code_ = kExitDone;
 };
 
-client::WorkerOptions WorkerOptionsOf(const WorkSettings& settings, TaskHandler& handler) {
+client::WorkerOptions WorkerOptionsOf(const WorkSettings& settings) {
   client::WorkerOptions options{.queue = settings.queue,
                                 .worker_id = settings.worker_id,
                                 .lease_duration = std::max(settings.lease, absl::ZeroDuration()),
                                 .wait = settings.wait,
                                 .tasks_max = settings.count,
                                 .when_empty = settings.when_empty,
-                                .log = [&handler](const std::string& line) { handler.Log(line); }};
+                                .log = [](const std::string&) {}};  // Report says it all in its own words
   if (settings.prints()) {
     // Only one thread prints.
     options.prefetch = settings.prefetch.value_or(settings.parallel > 1 ? kPrefetchOfMany : kPrefetchOfOne);
@@ -425,7 +411,7 @@ int RunWork(const Common& common, const WorkSettings& settings, Console& console
   }
   client::Client client(OptionsOf(common));
   client::Worker worker(
-      client, WorkerOptionsOf(settings, handler),
+      client, WorkerOptionsOf(settings),
       [&](const v1::LeasedTask& task, const std::stop_token& stop) {
         Verdict verdict = handler.Handle(task, stop, worker);
         if (!handler.usable()) worker.Stop();

@@ -16,8 +16,6 @@ namespace {
 constexpr char kUnknownOutcome[] = "fila/outcome-unknown";
 constexpr char kReason[] = "fila/reason";
 constexpr char kSetNotOpen[] = "fila/set-not-open";
-constexpr char kTraceRefused[] = "fila/trace-refused";
-constexpr char kUpgradeNeeded[] = "fila/upgrade-needed";
 constexpr char kNobodyAnswers[] = "nobody answers at ";
 constexpr absl::Duration kRetryAfterMax = absl::Seconds(1);
 constexpr absl::Duration kShown = absl::Milliseconds(1);  // precision of times in messages
@@ -28,8 +26,6 @@ struct Details {
   bool queue_full = false;
   bool wrong_cluster = false;
   bool set_not_open = false;
-  bool trace_refused = false;
-  bool upgrade_needed = false;
   bool has_retry = false;
   absl::Duration retry_after = absl::ZeroDuration();
 };
@@ -45,9 +41,6 @@ Details Read(const google::rpc::Status& status) {
       details.queue_full = details.from_fila && info.reason() == "QUEUE_FULL";
       details.wrong_cluster = details.from_fila && info.reason() == "WRONG_CLUSTER";
       details.set_not_open = details.from_fila && info.reason() == "SET_NOT_OPEN";
-      details.upgrade_needed = details.from_fila && info.reason() == "UPGRADE_NEEDED";
-      const auto feature = info.metadata().find("feature");
-      details.trace_refused = details.from_fila && feature != info.metadata().end() && feature->second == "traces";
     } else if (any.UnpackTo(&retry)) {
       details.has_retry = true;
       details.retry_after = std::clamp(FromProto(retry.retry_delay()), absl::ZeroDuration(), kRetryAfterMax);
@@ -61,8 +54,6 @@ Failure FailureOf(int code, std::string_view message, const Details& details) {
   failure.status = absl::Status(static_cast<absl::StatusCode>(code), absl::string_view(message.data(), message.size()));
   if (!details.reason.empty()) failure.status.SetPayload(kReason, absl::Cord(details.reason));
   if (details.set_not_open) failure.status.SetPayload(kSetNotOpen, absl::Cord("1"));
-  if (details.trace_refused) failure.status.SetPayload(kTraceRefused, absl::Cord("1"));
-  if (details.upgrade_needed) failure.status.SetPayload(kUpgradeNeeded, absl::Cord("1"));
   failure.retry_after = details.retry_after;
   failure.queue_full = details.queue_full;
   failure.wrong_cluster = details.wrong_cluster;
@@ -146,10 +137,6 @@ absl::Status WithReason(absl::Status status, const char* reason) {
 
 bool IsSetNotOpen(const absl::Status& status) { return status.GetPayload(kSetNotOpen).has_value(); }
 
-bool IsTraceRefused(const absl::Status& status) { return status.GetPayload(kTraceRefused).has_value(); }
-
-bool IsUpgradeNeeded(const absl::Status& status) { return status.GetPayload(kUpgradeNeeded).has_value(); }
-
 bool IsTemporary(const absl::Status& failure) {
   return absl::IsUnavailable(failure) || absl::IsDeadlineExceeded(failure) || absl::IsResourceExhausted(failure) ||
          absl::IsAborted(failure);
@@ -167,8 +154,6 @@ absl::Status EarlierTryUnanswered(const absl::Status& last, const std::string& p
   absl::Status status(last.code(), absl::StrCat("an earlier attempt got no answer, and the later ones failed",
                                                 problem.empty() ? "" : "; ", problem));
   if (const auto reason = last.GetPayload(kReason)) status.SetPayload(kReason, *reason);
-  if (IsUpgradeNeeded(last)) status.SetPayload(kUpgradeNeeded, absl::Cord("1"));
-  if (IsTraceRefused(last)) status.SetPayload(kTraceRefused, absl::Cord("1"));
   return status;
 }
 

@@ -32,10 +32,6 @@ Failure Classify(const google::rpc::Status& status);
 absl::Status WithReason(absl::Status status, const char* reason);
 // Whether a task was refused because its set is missing or finished. Errors that can pass have the same status code.
 bool IsSetNotOpen(const absl::Status& status);
-// Whether a task was refused only because a node is too old for its trace context.
-bool IsTraceRefused(const absl::Status& status);
-// Whether a call was refused because a node is too old for it.
-bool IsUpgradeNeeded(const absl::Status& status);
 
 // Whether a later call may succeed. The client has already retried this one until its deadline.
 bool IsTemporary(const absl::Status& failure);

@@ -30,7 +30,7 @@ class Roster {
     return std::any_of(voters_.begin(), voters_.end(), [&](const auto& voter) { return voter.second == address; });
   }
 
-  // Whether the node has missed a change. The index alone does not show that, because version 0.2.0 reports none.
+  // Whether the node has missed a change that matters. Changes can cancel out, as when a node is added and removed.
   bool IsOutdated(const v1::GetClusterStatusResponse& answer) const {
     const auto& members = answer.members();
     const auto votes = [this](const v1::Member& member) { return Votes(member.node_id()); };

@@ -35,8 +35,8 @@ absl::Status Wrong(const std::string& path, absl::string_view what) {
 }
 
 absl::Status Lacks(const std::string& path, const std::string& text, absl::string_view what) {
-  const bool wide = ExamineStart(text).encoding != Encoding::kBytes;
-  return Wrong(path, absl::StrCat("contains no PEM ", what, wide ? "; save it as UTF-8" : ""));
+  const char* const advice = DecodeText(text).ok() ? "" : "; it is not text, so convert it to PEM, or save it as UTF-8";
+  return Wrong(path, absl::StrCat("contains no PEM ", what, advice));
 }
 
 absl::StatusOr<std::string> Read(const std::string& path) {

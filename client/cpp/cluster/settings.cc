@@ -5,9 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/cpp/base/warning_log.h"
+#include "absl/strings/str_join.h"
 #include "common/text/host_port.h"
 
 namespace fila::client {
@@ -31,24 +30,11 @@ absl::Status ReadEnvironment(Options* options) {
   return security.status();
 }
 
-// An entry can be a list, as in FILA_SERVERS. One that we can't read still goes to gRPC, which knows more forms,
-// such as a host without a port for 443. None of them is empty or has a space.
+// An entry can be a list, as in FILA_SERVERS.
 absl::Status ReadServers(Options* options) {
-  std::vector<std::string> servers;
-  absl::Status problem;
-  bool usable = false;
-  for (const std::string& given : options->servers) {
-    const bool plain = CheckAddress(given).ok() || absl::StartsWith(given, "unix:");
-    const absl::StatusOr<std::vector<std::string>> read = plain ? std::vector{given} : ParseServers(given);
-    usable = usable || read.ok() || (!given.empty() && given.find(' ') == std::string::npos);
-    problem.Update(read.status());
-    for (const std::string& server : read.value_or(std::vector{given})) servers.push_back(server);
-  }
-  options->servers = std::move(servers);
-  if (problem.ok()) return problem;
-  const std::string message = absl::StrCat("servers: ", problem.message());
-  if (!usable) return absl::InvalidArgumentError(message);
-  WriteLog(options->log, message);
+  absl::StatusOr<std::vector<std::string>> servers = ParseServers(absl::StrJoin(options->servers, ","));
+  if (!servers.ok()) return absl::InvalidArgumentError(absl::StrCat("servers: ", servers.status().message()));
+  options->servers = *std::move(servers);
   return absl::OkStatus();
 }
 

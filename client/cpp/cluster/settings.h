@@ -11,7 +11,7 @@ namespace fila::client {
 // Takes each path that is empty from its variable.
 SecurityFiles WithEnvironment(SecurityFiles files);
 
-// INVALID_ARGUMENT if no call could work with these options. Logs a bad address beside good ones.
+// INVALID_ARGUMENT if an option is unusable, or any address is.
 absl::Status CompleteOptions(Options* options);
 
 }  // namespace fila::client

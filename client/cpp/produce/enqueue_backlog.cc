@@ -36,9 +36,7 @@ void EnqueueBacklog::List(Lane& lane) {
   ready_.push_back(&lane);
 }
 
-bool EnqueueBacklog::next_is_idle() const { return ready_.front()->sent == 0; }
-
-const v1::EnqueueStreamRequest* EnqueueBacklog::Compose(size_t tasks_max, Queues queues) {
+const v1::EnqueueStreamRequest* EnqueueBacklog::Compose(size_t tasks_max) {
   if (spare_.empty()) spare_.push_back(std::make_unique<Message>());
   Message& message = *in_flight_.emplace_back(std::move(spare_.back()));
   spare_.pop_back();
@@ -48,7 +46,7 @@ const v1::EnqueueStreamRequest* EnqueueBacklog::Compose(size_t tasks_max, Queues
   for (bool more = true; more && !ready_.empty();) {
     Lane& lane = *ready_.front();
     const size_t before = message.tasks.size();
-    more = Fill(lane, tasks_max, &bytes, message) && queues == Queues::kSeveral;
+    more = Fill(lane, tasks_max, &bytes, message);
     if (message.tasks.size() == before) break;  // it keeps its turn
     ready_.pop_front();
     lane.listed = false;

@@ -54,15 +54,12 @@ class EnqueueBacklog {
   size_t bytes() const { return bytes_; }
   bool has_waiting() const { return !ready_.empty(); }
   size_t in_flight() const { return in_flight_.size(); }  // messages
-  // Whether the lane that is next has no message in flight. There must be a waiting task.
-  bool next_is_idle() const;
 
   void Add(std::string_view queue, v1::NewTask task, Call call);
 
-  // Makes a message from the first tasks of the next lane, and with kSeveral of those after it. There must be a waiting
-  // task. The request is valid until the message is confirmed or returned.
-  enum class Queues { kOne, kSeveral };
-  const v1::EnqueueStreamRequest* Compose(size_t tasks_max, Queues queues);
+  // Makes a message from the first tasks of the next lanes. There must be a waiting task. The request is valid until
+  // the message is confirmed or returned.
+  const v1::EnqueueStreamRequest* Compose(size_t tasks_max);
 
   // Finds the call that a result belongs to. Null if it already has one.
   Sent* Find(const v1::EnqueueStreamResult& result);

@@ -14,8 +14,6 @@ namespace {
 using std::chrono::steady_clock;
 
 constexpr size_t kMessageTasksMax = 1000;  // the most that a node accepts (queue.proto)
-// With many queues and older nodes, more messages than usual are in flight. A node reads up to 1,024 before it answers.
-constexpr size_t kMessagesMax = 1000;
 // By default, a few messages are sent at once. Over a long link, these are all on their way most of the time, so more
 // follow at intervals. That stops with a large backlog, which would only wait in the node instead.
 constexpr size_t kPromptMessages = 4;
@@ -97,8 +95,7 @@ void EnqueuePipeline::Pump(Lock& lock) {
   const SteadyTime now = steady_clock::now();
   if (const SteadyTime next = NextMessageAt(); now < next) return PumpAt(next);
   sent_at_ = now;
-  const auto queues = stream_->takes_several_queues ? EnqueueBacklog::Queues::kSeveral : EnqueueBacklog::Queues::kOne;
-  const v1::EnqueueStreamRequest* request = backlog_.Compose(cautious_ ? 1 : kMessageTasksMax, queues);
+  const v1::EnqueueStreamRequest* request = backlog_.Compose(cautious_ ? 1 : kMessageTasksMax);
   const std::shared_ptr<EnqueueStreamCall> stream = stream_;
   stream->writing = true;
   stream->Hold();
@@ -107,14 +104,12 @@ void EnqueuePipeline::Pump(Lock& lock) {
   lock.lock();
 }
 
-// Waiting makes the next message larger. If a message can have only one queue, that is no use to a queue that has none
-// in flight: its tasks would only wait for those of others.
+// Waiting makes the next message larger.
 SteadyTime EnqueuePipeline::NextMessageAt() const {
   const auto below = [this](size_t most) {
     return backlog_.in_flight() < most ? SteadyTime::min() : SteadyTime::max();
   };
   if (cautious_) return below(1);
-  if (!stream_->takes_several_queues && backlog_.next_is_idle()) return below(kMessagesMax);
   if (core_.options.messages_in_flight_max != 0) return below(core_.options.messages_in_flight_max);
   const bool paced = backlog_.in_flight() < kPacedMessagesMax && backlog_.bytes() < kPacedBacklogBytesMax;
   return std::min(below(kPromptMessages), paced ? sent_at_ + kPace : SteadyTime::max());
@@ -204,7 +199,6 @@ void EnqueuePipeline::OnResponse(EnqueueStreamCall* stream, v1::EnqueueStreamRes
   Lock lock(mutex_);
   if (stream != stream_.get() || stopping_) return;
   const uint64_t lamport = core_.clock.Tick();
-  stream->takes_several_queues = response.takes_several_queues();
   for (v1::EnqueueStreamResult& result : *response.mutable_results()) ReadResult(result, lamport);
   backlog_.Confirm(response.confirmed_sequence(), lamport);
   DropConfirmed();

@@ -37,7 +37,6 @@ class EnqueueStreamCall final : public grpc::ClientBidiReactor<v1::EnqueueStream
   bool writing = false;
   bool closed = false;  // by this client
   bool ended = false;   // by the node: write nothing more, the hold is gone
-  bool takes_several_queues = false;
 
   void OnWriteDone(bool ok) override;
   void OnReadDone(bool ok) override;

@@ -31,8 +31,7 @@ absl::Status HandlerDesk::SaveCheckpoint(const v1::LeasedTask& task, std::string
   if (response->results_size() != 1 || response->results(0).status() != v1::ACK_STATUS_OK) {
     return WithReason(absl::AbortedError("the checkpoint was not saved, because the lease has ended"), "LEASE_LOST");
   }
-  if (response->results(0).checkpoint_saved()) return absl::OkStatus();
-  return WithReason(absl::FailedPreconditionError("Checkpoints need version 0.6.0 on all nodes"), "UPGRADE_NEEDED");
+  return absl::OkStatus();
 }
 
 absl::StatusOr<v1::ExtendLeaseResponse> HandlerDesk::Extend(v1::LeaseRef lease) {

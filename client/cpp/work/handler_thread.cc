@@ -43,10 +43,10 @@ std::string TakeException(std::exception_ptr* error) {
 HandlerThread::Outcome Thrown() {
   std::exception_ptr error = std::current_exception();
   std::string trace = error == nullptr ? TypeOfException() : TakeException(&error);
-  std::string reason = "the handler threw " + trace;
+  Verdict failed = Verdict::Retry("the handler threw " + trace);
   while (error != nullptr) trace += "\ncaused by " + TakeException(&error);
-  return {.verdict = {.kind = Verdict::Kind::kNack, .reason = std::move(reason), .stack_trace = std::move(trace)},
-          .threw = true};
+  failed.stack_trace = std::move(trace);
+  return {.verdict = std::move(failed), .threw = true};
 }
 
 }  // namespace
@@ -63,10 +63,10 @@ bool HandlerThread::Abandon() {
 }
 
 std::optional<HandlerThread::Outcome> HandlerThread::Run(const std::stop_token& stop) {
-  Outcome outcome;
+  std::optional<Outcome> outcome;
   try {
     const InUserCode user_code(InUserCode::Kind::kHandler);
-    outcome.verdict = (*handler_)(task_, stop);
+    outcome = Outcome{.verdict = (*handler_)(task_, stop)};
   } catch (...) {
     outcome = Thrown();
   }

@@ -11,8 +11,6 @@ namespace fila::client {
 namespace {
 
 constexpr int kExtensionsOfCallMax = 1000;  // queue.proto
-// A node older than 0.5.0 does not say how long the queue's lease is. It may be the shortest, so it is soon replaced.
-constexpr absl::Duration kShortestLease = absl::Seconds(1);
 constexpr absl::Duration kUsualLease = absl::Seconds(30);
 // The cluster's clock for a time limit starts earlier than ours, by the time that the task took to arrive.
 constexpr absl::Duration kLimitHeadStart = absl::Milliseconds(250);
@@ -63,12 +61,10 @@ void LeaseKeeper::Lose(Lease& lease, SteadyTime now) {
 
 void LeaseKeeper::Add(const v1::LeasedTask& task) {
   const SteadyTime now = std::chrono::steady_clock::now();
-  const absl::Duration known =
-      options_.lease_duration > absl::ZeroDuration() ? options_.lease_duration : FromProto(task.lease_duration());
   const Lock lock(mutex_);
-  duration_ = known > absl::ZeroDuration() ? known : kUsualLease;
-  Lease lease{
-      .extended = now, .due = Later(now, std::max(known, kShortestLease) / 3), .lost_at = LostAt(now, duration_)};
+  duration_ =
+      options_.lease_duration > absl::ZeroDuration() ? options_.lease_duration : FromProto(task.lease_duration());
+  Lease lease{.extended = now, .due = Later(now, duration_ / 3), .lost_at = LostAt(now, duration_)};
   if (const absl::Duration limit = FromProto(task.time_limit()); limit > absl::ZeroDuration()) {
     lease.limit_at = Later(now, limit);
   }
@@ -199,7 +195,7 @@ void LeaseKeeper::Extend() {
 // A lease that is lost only by our clock may have survived, so it is tried for as long as its handler runs.
 std::vector<v1::ExtendLeaseRequest> LeaseKeeper::LeasesToExtend() {
   const SteadyTime now = std::chrono::steady_clock::now();
-  const absl::Duration period = std::max(duration_, kShortestLease) / 3;
+  const absl::Duration period = duration_ / 3;
   next_extension_ = SteadyTime::max();
   std::vector<v1::ExtendLeaseRequest> requests;
   for (auto& [key, lease] : leases_) {

@@ -9,8 +9,8 @@ std::string DescribeOutcome(const v1::LeasedTask& task, const Verdict& verdict, 
   constexpr size_t kShownReasonBytesMax = 1024;
   const bool done = verdict.kind == Verdict::Kind::kAck;
   const bool failed = verdict.kind == Verdict::Kind::kNack;
-  const bool confirmed =
-      settlement.ok() && (*settlement == v1::ACK_STATUS_OK || *settlement == v1::ACK_STATUS_ALREADY_DONE);
+  const absl::StatusOr<v1::AckStatus>& answer = settlement.status;
+  const bool confirmed = answer.ok() && (*answer == v1::ACK_STATUS_OK || *answer == v1::ACK_STATUS_ALREADY_DONE);
   if (confirmed && !failed) return "";
   const std::string attempt = absl::StrCat("attempt ", task.attempt());
   if (settlement.interruption == Interruption::kTimedOut) return attempt + " timed out";
@@ -18,11 +18,11 @@ std::string DescribeOutcome(const v1::LeasedTask& task, const Verdict& verdict, 
   if (confirmed)
     return absl::StrCat(attempt, " failed", settlement.dead ? ", and it is now a dead letter" : "", reason);
   const std::string what = done ? " is done" : failed ? " failed" : " has ended";
-  if (settlement.ok()) {
+  if (answer.ok()) {
     return absl::StrCat(attempt, what, ", but too late: it had timed out, was cancelled, or had lost its lease",
                         reason);
   }
-  return absl::StrCat(attempt, what, ", but no node confirmed that (", settlement.status().message(),
+  return absl::StrCat(attempt, what, ", but no node confirmed that (", answer.status().message(),
                       "), so it may be delivered again when its lease expires", reason);
 }
 

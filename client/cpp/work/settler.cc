@@ -14,6 +14,7 @@
 #include "common/base/uuid.h"
 #include "common/proto/proto_time.h"
 #include "common/text/cut_text.h"
+#include "common/text/escape.h"
 #include "common/text/names.h"
 
 namespace fila::client {
@@ -54,7 +55,7 @@ std::string WhyUnsendable(const v1::CompleteAndEnqueueRequest& request) {
 // A trace is not worth failing a task that is done. It may be invalid, or make the request too large.
 bool MayBeDueToTraces(const absl::Status& failure, AfterRefusal next) {
   const std::string reason = ReasonOf(failure);
-  return IsTraceRefused(failure) || reason.starts_with("TRACE") || reason == "REQUEST_TOO_LARGE" ||
+  return reason.starts_with("TRACE") || reason == "REQUEST_TOO_LARGE" ||
          (next == AfterRefusal::kReject && absl::IsResourceExhausted(failure));
 }
 
@@ -85,20 +86,13 @@ v1::LeaseRef LeaseOf(const v1::LeasedTask& task) {
   return lease;
 }
 
-std::string Sendable(std::string_view text, size_t bytes_max) {
-  std::string sendable(CutText(text, bytes_max));
-  if (!IsUtf8(sendable)) std::ranges::replace_if(sendable, std::not_fn(absl::ascii_isascii), '?');
-  return sendable;
-}
+std::string Sendable(std::string_view text, size_t bytes_max) { return ReplaceInvalidUtf8(CutText(text, bytes_max)); }
 
 Settler::Settler(Client& client, const WorkerOptions& options, LeaseKeeper& leases, PendingCalls& pending,
                  SettledCallback settled)
     : client_(client), options_(options), leases_(leases), pending_(pending), settled_(std::move(settled)) {}
 
 void Settler::Settle(v1::LeasedTask task, Verdict verdict) {
-  if (verdict.delay == kAutomaticDelay && (verdict.kind != Verdict::Kind::kNack || verdict.reject)) {
-    verdict.delay = absl::ZeroDuration();
-  }
   if (verdict.kind == Verdict::Kind::kLeave) return settled_(task, verdict, Settlement{});
   if (verdict.kind == Verdict::Kind::kAck) return Ack(std::move(task), std::move(verdict));
   Nack(std::move(task), std::move(verdict));
@@ -112,8 +106,6 @@ void Settler::Nack(v1::LeasedTask task, Verdict verdict) {
   v1::NackRequest request;
   request.set_queue(options_.queue);
   v1::LeaseRef& lease = *request.add_leases() = LeaseOf(task);
-  request.set_backoff(verdict.delay == kAutomaticDelay);
-  if (request.backoff()) verdict.delay = RetryDelay(task.attempt());  // for older nodes
   const absl::Duration delay = std::clamp(verdict.delay, absl::ZeroDuration(), kNackDelayMax);
   if (verdict.kind == Verdict::Kind::kNotBegun) {
     request.set_not_begun(true);
@@ -128,29 +120,14 @@ void Settler::Nack(v1::LeasedTask task, Verdict verdict) {
     request.set_reason(Sendable(verdict.reason, kReasonBytesMax));
     request.set_stack_trace(Sendable(CutMiddle(verdict.stack_trace, kStackTraceBytesMax), kStackTraceBytesMax));
     request.set_reject(verdict.reject);
-    if (!verdict.reject) *request.mutable_delay() = ToProto(delay);
+    request.set_backoff(!verdict.reject && verdict.delay == kAutomaticDelay);
+    if (!verdict.reject && !request.backoff()) *request.mutable_delay() = ToProto(delay);
     if (std::optional<v1::Progress> last = leases_.LastProgress(task)) *lease.mutable_progress() = *std::move(last);
   }
   SendNack(request, std::move(task), std::move(verdict), LeaseEnd());
 }
 
-// Otherwise the lease would expire, which counts as well, and ignores the delay.
-void Settler::NackInsteadOfSnooze(v1::LeasedTask task, Verdict verdict) {
-  Log(task, "a snooze needs version 0.3.0 on all nodes, so this one counts as a failed attempt, and holds no group");
-  if (verdict.reason.empty()) verdict.reason = "snoozed";
-  verdict.kind = Verdict::Kind::kNack;
-  verdict.reject = false;
-  Nack(std::move(task), std::move(verdict));
-}
-
 void Settler::Ack(v1::LeasedTask task, Verdict verdict) {
-  // Only a warning, because `{.kind = ok ? kAck : kNack, .reject = true}` means what it says.
-  const bool mixed = verdict.reject || verdict.delay > absl::ZeroDuration() || !verdict.reason.empty();
-  if (mixed && !warned_of_ack_.exchange(true)) {
-    Log(task,
-        "its verdict is kAck, so it is done, and `reason`, `delay` and `reject` are ignored; for a failure, return "
-        "Verdict::Retry or Verdict::Reject (logged only once)");
-  }
   if (verdict.result.size() > kResultBytesMax) {
     verdict.result_problem = absl::StrCat("the result was dropped: it has ", verdict.result.size(),
                                           " bytes; the limit is ", kResultBytesMax);
@@ -181,8 +158,7 @@ void Settler::Ack(v1::LeasedTask task, Verdict verdict) {
 void Settler::RejectForFollowUp(v1::LeasedTask task, const std::string& why) {
   std::string reason = absl::StrCat("a follow-up task can never be added: ", why);
   Log(task, absl::StrCat("it becomes a dead letter, because ", reason));
-  Settle(std::move(task),
-         {.kind = Verdict::Kind::kNack, .reason = std::move(reason), .delay = absl::ZeroDuration(), .reject = true});
+  Settle(std::move(task), Verdict::Reject(std::move(reason)));
 }
 
 void Settler::Log(const v1::LeasedTask& task, const std::string& text) const {
@@ -204,9 +180,6 @@ void Settler::SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verd
   auto on_answer = [this, request, task = std::move(task), verdict = std::move(verdict),
                     until](absl::StatusOr<v1::NackResponse> response) mutable {
     if (GoesOn(response.status(), until)) return SendNack(request, std::move(task), std::move(verdict), until);
-    if (request.snooze() && IsUpgradeNeeded(response.status())) {
-      return NackInsteadOfSnooze(std::move(task), std::move(verdict));
-    }
     Settlement settlement{.status = v1::ACK_STATUS_UNSPECIFIED};
     if (!response.ok()) {
       settlement.status = response.status();
@@ -255,12 +228,12 @@ void Settler::Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask tas
       Log(task, "it must be done again, because its follow-up tasks had no room (logged only once)");
     }
     if (next == AfterRefusal::kReject) return RejectForFollowUp(std::move(task), std::string(failure.message()));
-    const auto kind = next == AfterRefusal::kReturn ? Verdict::Kind::kNotBegun : Verdict::Kind::kNack;
-    const absl::Duration delay = std::max(WithJitter(kRefusedDelay), RetryDelay(task.attempt()));
     std::string reason(failure.message());
     if (reason.empty())
       reason = absl::StrCat("a follow-up task was refused: ", absl::StatusCodeToString(failure.code()));
-    Settle(std::move(task), {.kind = kind, .reason = std::move(reason), .delay = delay});
+    if (next == AfterRefusal::kReturn) return Settle(std::move(task), Verdict::NotBegun(std::move(reason)));
+    const absl::Duration delay = std::max(WithJitter(kRefusedDelay), RetryDelay(task.attempt()));
+    Settle(std::move(task), Verdict::Retry(std::move(reason), delay));
   };
   client_.CompleteAndEnqueueAsync(std::move(request),
                                   pending_.Add<v1::CompleteAndEnqueueResponse>(std::move(on_answer)), timeout);

@@ -37,7 +37,6 @@ class Settler {
  private:
   void Ack(v1::LeasedTask task, Verdict verdict);
   void Nack(v1::LeasedTask task, Verdict verdict);
-  void NackInsteadOfSnooze(v1::LeasedTask task, Verdict verdict);
   void RejectForFollowUp(v1::LeasedTask task, const std::string& why);
   void SendAck(v1::LeaseRef lease, v1::LeasedTask task, Verdict verdict, SteadyTime until);
   void SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verdict verdict, SteadyTime until);
@@ -53,7 +52,6 @@ class Settler {
   PendingCalls& pending_;
   const SettledCallback settled_;
   std::atomic<bool> stopped_{false};
-  std::atomic<bool> warned_of_ack_{false};
   std::atomic<bool> warned_of_nack_{false};
   std::atomic<bool> warned_of_return_{false};
   std::atomic<SteadyTime> next_wait_line_;

@@ -349,7 +349,7 @@ void WorkerCore::OnSettled(const v1::LeasedTask& task, const Verdict& verdict, c
   }
   leases_->Remove(task);
   Lock lock(mutex_);
-  if (dropping_ && verdict.kind == Verdict::Kind::kAck && !settlement.ok()) {
+  if (dropping_ && verdict.kind == Verdict::Kind::kAck && !settlement.status.ok()) {
     failure_.Update(
         absl::UnavailableError("the worker stopped before all its acks were confirmed, so tasks may run again"));
   }

@@ -18,9 +18,7 @@ constexpr absl::Duration kWatchPeriod = absl::Seconds(1);
 
 }  // namespace
 
-Verdict WorkerCore::StoppedVerdict() {
-  return {.kind = Verdict::Kind::kNack, .reason = "the worker was stopped", .delay = absl::ZeroDuration()};
-}
+Verdict WorkerCore::StoppedVerdict() { return Verdict::Retry("the worker was stopped", absl::ZeroDuration()); }
 
 void WorkerCore::Stop() {
   Lock lock(mutex_);

@@ -95,7 +95,7 @@ struct Attempt {
   Verdict Hang() const {
     WorkFor(std::chrono::hours(1), stop);
     Log(absl::StrCat("stops ", task.task_id()));
-    return {.kind = Verdict::Kind::kNack, .reason = "stopped"};
+    return Verdict::Retry("stopped");
   }
 
   Verdict ReportAndHang() const {
@@ -122,31 +122,31 @@ struct Attempt {
     std::vector<std::string> words = absl::StrSplit(payload, ' ');
     words.resize(4);
     const std::string& verb = words[0];
-    if (verb == "echo") return {.result = words[1]};
+    if (verb == "echo") return Verdict::Done(words[1]);
     if (verb == "steps") return Steps(words[1], words[2]);
     if (verb == "oversize" && given.SaveCheckpoint("1").ok()) {
       return Verdict::Retry(given.SaveCheckpoint(std::string(4097, 'x')).ToString());
     }
-    if (verb == "fail") return {.kind = Verdict::Kind::kNack};
+    if (verb == "fail") return Verdict::Retry("");
     if (verb == "crash") throw std::runtime_error("crashed");
     if (verb == "report") return ReportAndHang();
     if (verb == "counts") {
       const auto& has = task.headers();
-      return {.result = absl::StrCat(has.at("fila-set"), " ", has.at("fila-set-done"), " ", has.at("fila-set-failed"))};
+      return Verdict::Done(
+          absl::StrCat(has.at("fila-set"), " ", has.at("fila-set-done"), " ", has.at("fila-set-failed")));
     }
     if (verb == "stuck") {
       for (;;) pause();
     }
     const auto number = static_cast<uint32_t>(std::stoul(words[1]));
-    if (verb == "retry") return {.kind = Verdict::Kind::kNack, .reason = "later", .delay = absl::Seconds(number)};
+    if (verb == "retry") return Verdict::Retry("later", absl::Seconds(number));
     if (verb == "snooze" || verb == "hold") {
-      if (task.snoozes() >= std::stoul(words[2])) return {.result = absl::StrCat(task.snoozes())};
-      return {.kind = Verdict::Kind::kSnooze,
-              .reason = "too early",
-              .delay = absl::Seconds(number),
-              .whole_group = verb == "hold"};
+      if (task.snoozes() >= std::stoul(words[2])) return Verdict::Done(absl::StrCat(task.snoozes()));
+      Verdict snooze = Verdict::Snooze(absl::Seconds(number), "too early");
+      snooze.whole_group = verb == "hold";
+      return snooze;
     }
-    if (verb == "result") return {.result = std::string(number, 'x')};
+    if (verb == "result") return Verdict::Done(std::string(number, 'x'));
     if (verb == "sleep") WorkFor(std::chrono::seconds(number), stop);
     if (verb == "hang" && task.attempt() <= number) return Hang();
     v1::EnqueueRequest next;
@@ -159,9 +159,11 @@ struct Attempt {
       next.mutable_task()->set_payload("echo");
       next.mutable_task()->set_set(words[2].empty() ? task.set() : words[2]);
     } else {
-      return {};
+      return Verdict::Done();
     }
-    return {.follow_ups = std::vector(number, next)};
+    Verdict done = Verdict::Done();
+    done.follow_ups.assign(number, next);
+    return done;
   }
 };
 

@@ -111,7 +111,7 @@ void TheLifeOfALease(Story& s) {
   s.Call("Nack", Take(s).Is("tasks.attempt", "2").Leases() + "reject: true reason: 'bad'").Is("results.dead", "true");
   s.Call("WaitTask", "task_id: 'a'").Is("end reason", "TASK_END_DEAD bad");
   s.Call("GetTask", "task_id: 'a'").Is("attempts.reason attempts.worker_id", "busy bad w w");
-  s.Call("ListTasks", "state: TASK_STATE_DEAD").Is("tasks.task_id tasks.task.task_id", "a a");
+  s.Call("ListTasks", "filter { states: TASK_STATE_DEAD }").Is("tasks.task.task_id", "a");
   s.Call("RedriveTasks").Is("redriven dead", "1 0");
   s.Call("Ack", absl::StrReplaceAll(Take(s).Is("tasks.attempt", "3").Leases(),
                                     {{"{", "{ result: 'at last' result_problem: 'cut'"}}))

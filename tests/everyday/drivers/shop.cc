@@ -18,8 +18,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
-#include "client/client.h"
-#include "client/worker.h"
+#include "fila/client.h"
+#include "fila/worker.h"
 
 namespace fila::client {
 namespace {
@@ -80,12 +80,12 @@ Verdict Handle(const v1::LeasedTask& task, const std::stop_token& stop) {
   Say("begins ", task.task_id(), " ", task.attempt(), " ", job["id"].get<std::string>(), " ",
       job["text"].get<std::string>().size());
   WorkFor(std::chrono::milliseconds(job["ms"].get<int>()), stop);
-  if (job["reject"]) return {.kind = Verdict::Kind::kNack, .reason = "the card is invalid", .reject = true};
+  if (job["reject"]) return Verdict::Reject("the card is invalid");
   const absl::Time back = absl::UnixEpoch() + absl::Seconds(job["down_until"].get<double>());
   if (task.attempt() <= job["fails"].get<uint32_t>() || absl::Now() < back) {
     throw std::runtime_error("a service is down");
   }
-  Verdict done;
+  Verdict done = Verdict::Done();
   for (const Job& next : job["next"]) {
     done.follow_ups.emplace_back(EnqueueOf(next)).mutable_task()->set_set(job["next_set"].get<std::string>());
   }

@@ -147,17 +147,16 @@ class Programs(unittest.TestCase):
         self.assertEqual(code, 0, self.log)
 
     def test_verdicts_decide_and_failures_are_logged(self):
-        for payload in "retry", "snooze", "reject", "forget":
+        for payload in "retry", "snooze", "reject":
             self.add(payload)
         with self.working():
-            self.assertEqual(self.play("wait", "forget")[1],
-                             "FAILED_PRECONDITION TASK_DEAD task forget is a dead letter: no such kind\n")
+            self.assertEqual(self.play("wait", "reject")[1],
+                             "FAILED_PRECONDITION TASK_DEAD task reject is a dead letter: no such address\n")
         self.assertEqual([self.task(name)["state"] for name in ("retry", "snooze", "reject")],
                          ["TASK_STATE_DELAYED", "TASK_STATE_DELAYED", "TASK_STATE_DEAD"])
         self.assertCountEqual(self.log.splitlines(), [
             r"fila: task retry: attempt 1 failed: the printer\nis busy",
-            "fila: task reject: attempt 1 failed, and it is now a dead letter: no such address",
-            "fila: task forget: attempt 1 failed, and it is now a dead letter: no such kind"])
+            "fila: task reject: attempt 1 failed, and it is now a dead letter: no such address"])
 
     def test_next_tasks_inherit_the_trace(self):
         self.add("next", traceparent=TRACE, tracestate="shop=1")

@@ -143,11 +143,10 @@ int Work() {
     const std::string& what = task.payload();
     if (what == "retry") return Verdict::Retry("the printer\nis busy", absl::Hours(1));
     if (what == "reject") return Verdict::Reject("no such address");
-    if (what == "forget") return {.reason = "no such kind", .reject = true};
     if (what == "snooze") return Verdict::Snooze(absl::Hours(1));
     if (what == "next") return Verdict::Done("first").Then(queue + "-next", "second");
     if (what == "many") {  // with their traces, these are too much for one request
-      Verdict done;
+      Verdict done = Verdict::Done();
       for (int i = 0; i < 1000; ++i) done.Then(queue + "-next", std::string(4000, 'x'));
       return done;
     }

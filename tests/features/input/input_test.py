@@ -16,7 +16,8 @@ from harness import PATIENCE_SECONDS, PROGRAMS, free_ports, main
 from harness.cluster import Cluster, caller
 
 MEMORY_BYTES_MAX = 3 << 30  # of address space; the huge file has twice as much
-ENCODINGS = ("utf-8", "utf-16-le", "utf-16-be")
+WIDE_ENCODINGS = ("utf-16", "utf-16-le", "utf-16-be", "utf-32", "utf-32-le", "utf-32-be")
+CONVERT = "save it as UTF-8, or convert it with iconv"
 NODES = Cluster()
 
 
@@ -67,40 +68,64 @@ class Case(unittest.TestCase):
                 for task in self.tasks("--payload")], err
 
 
-class WindowsFiles(Case):
-    def test_are_lists(self):
-        lines = ["a.jpg", "ação \u0a05\u0100\u0a05 😀", "last"]  # in UTF-16, the bytes of a newline are in there
-        meant = ([line.encode() for line in lines], "")
-        self.assertEqual(self.enqueued("\r\n".join(lines).encode()), meant)
-        for encoding in ENCODINGS:
-            self.assertEqual(self.enqueued(("\ufeff" + "\r\n".join(lines) + "\r\n").encode(encoding)), meant)
-            self.assertEqual(self.enqueued("\n".join(lines).encode(encoding), "--text"), meant)
-            self.assertEqual(self.enqueued("\ufeff".encode(encoding)), ([], ""))
-        self.refused("UTF-32", "fila", "enqueue", data="a\n".encode("utf-32"))
-        self.refused("line 1: is UTF-16", "fila", "enqueue", data=b"\xff\xfe\x00\xd8\n\0")
+class Text(Case):
+    def test_is_utf8_with_or_without_a_mark_and_with_lf_or_crlf(self):
+        meant = ([b"a.jpg", "ação 😀".encode(), b"last"], "")
+        for text in ("a.jpg\nação 😀\nlast", "a.jpg\r\nação 😀\r\nlast\r\n", "a.jpg\nação 😀\r\nlast\r",
+                     "\ufeffa.jpg\r\n\ufeffação 😀\nlast\n"):
+            for flags in (), ("--text",):
+                self.assertEqual(self.enqueued(text.encode(), *flags), meant, text)
+        self.assertEqual(self.enqueued("\ufeff".encode()), ([], ""))
+        self.assertEqual(self.enqueued("\ufeffa\r\n\nb".encode(), "--file", "-", "--text"), ([b"a\n\nb"], ""))
 
-    def test_differ_from_other_input_which_keeps_its_bytes(self):
-        payloads, said = self.enqueued(b"a\r\nb\nc\r\n")
-        self.assertEqual((payloads, said.count("carriage return")), ([b"a\r", b"b", b"c\r"], 1))
-        self.assertEqual(self.enqueued(b"a\r\nb\n", "--text"), ([b"a", b"b"], ""))
-        self.assertEqual(self.enqueued(b"\xef\xbb\xbfa\r\n", "--raw"), ([b"\xef\xbb\xbfa\r"], ""))
-        self.assertEqual(self.enqueued(b"\xef\xbb\xbfa\r\n", "--file", "-"), ([b"\xef\xbb\xbfa\r\n"], ""))
-        self.assertEqual(self.enqueued("a\r\n".encode("utf-16"), "--file", "-", "--text"), ([b"a\n"], ""))
-        self.assertIn("UTF-16", self.enqueued("ab\n".encode("utf-16-le"))[1])
+    def test_in_utf16_or_utf32_adds_no_task(self):
+        # In UTF-16, the last two begin with valid UTF-8, and one has the byte of a newline in its first character.
+        for text in "a\r\nb\r\n", "\nb", "привет\nмир\n", "上海\n":
+            for encoding in WIDE_ENCODINGS:
+                self.refused(CONVERT, "fila", "enqueue", "--queue", self.queue, data=text.encode(encoding))
+        file = saved("a\n".encode("utf-16"))
+        self.refused(f"{file}: it is not text: line 1 has a zero byte, as UTF-16",
+                     "fila", "enqueue", "--queue", self.queue, "--text", "--file", file)
+        self.assertEqual(self.tasks(), [])
 
-    def test_are_settings(self):
-        for encoding in ENCODINGS:
-            file = saved('\ufeff# ação\r\ndedup_window = "1 day"\r\n'.encode(encoding))
-            self.assertIn('dedup_window = "24h"', run("filad", "--print-config", "--config", file)[1])
-        self.refused("Windows-1252", "filad", "--print-config", "--config", saved("# ação\r\n".encode("cp1252")))
+    def test_ends_at_the_first_line_that_is_something_else(self):
+        for line, cause in ("ação".encode("latin-1"), "is not UTF-8"), (b"b\rc", "has a lone carriage return"):
+            payloads, said = self.enqueued(b"a\n" + line + b"\nd\n")
+            self.assertEqual(payloads, [b"a"])
+            self.assertRegex(said, f"stdin is not text: line 2 {cause}.*--file, or --raw.*\n.*the rest was not")
+            self.refused("line 1", "fila", "enqueue", "--queue", self.queue, data=line)
+        many = b"x" * 999 + b"\n"
+        self.refused("line 101 has a zero byte", "fila", "enqueue", "--queue", self.queue, data=many * 100 + b"b\0\n")
 
-    def test_are_auth_and_token_files(self):
-        auth = saved(caller("a", "secret", enqueue=["*"]).replace("\n", "\r\n").encode("utf-16"))
+    def test_is_not_asked_of_raw_lines_and_files(self):
+        lines = [b"\xef\xbb\xbfa\r", b"\xff\xfeb\0", b"c\rd\xe9"]
+        data = b"\n".join(lines) + b"\n"
+        self.assertEqual(self.enqueued(data, "--raw"), (lines, ""))
+        for file in "-", saved(data):
+            self.assertEqual(self.enqueued(data, "--file", file), ([data], ""))
+
+    def test_of_settings(self):
+        text = '# ação\r\ndedup_window = "1 day"\r\n'
+        for encoding in "utf-8", "utf-8-sig":
+            self.assertIn('dedup_window = "24h"',
+                          run("filad", "--print-config", "--config", saved(text.encode(encoding)))[1])
+        for encoding in "cp1252", *WIDE_ENCODINGS:
+            file = saved(text.encode(encoding))
+            for cause in f"{file}:1: ", CONVERT:
+                self.refused(cause, "filad", "--print-config", "--config", file)
+
+    def test_of_auth_and_token_files(self):
+        callers = caller("a", "secret", enqueue=["*"]).replace("\n", "\r\n")
+        auth = saved(callers.encode("utf-8-sig"))
         with Cluster((1,), ("--auth_file", auth), {"FILA_CLIENT_TOKEN_FILE": str(saved(b"secret"))}) as node:
             enqueue = ("enqueue", "x", "--server", node.servers, "--token-file")
-            for encoding in ENCODINGS:
-                self.fila(*enqueue, saved("\ufeffsecret\r\n".encode(encoding)))
+            self.fila(*enqueue, saved("secret\r\n".encode("utf-8-sig")))
             self.refused("UNAUTHENTICATED", "fila", *enqueue, saved(b"other"))
+            for encoding in WIDE_ENCODINGS:
+                file = saved("secret\r\n".encode(encoding))
+                self.refused(f"{file}: is not text: line 1 has a zero byte", "fila", *enqueue, file)
+        self.refused(CONVERT, "filad", "--port", str(free_ports(1)), "--data_dir", NODES.folder / "never",
+                     "--auth_file", saved(callers.encode("utf-16")))
 
 
 class BlankLines(Case):
@@ -109,15 +134,14 @@ class BlankLines(Case):
     def test_are_tasks_with_one_warning(self) -> None:
         warning = "fila: enqueue: line {} is blank, and becomes a task; --skip-blank skips such lines\n"
         self.assertEqual(self.enqueued(b"a\n \n\n"), ([b"a", b" ", b""], warning.format(2)))
-        for encoding in ENCODINGS:
-            self.assertEqual(self.enqueued(("\ufeff" + "\r\n".join(self.LINES) + "\r\n").encode(encoding)),
-                             ([line.encode() for line in self.LINES], warning.format(1)))
+        self.assertEqual(self.enqueued(("\ufeff" + "\r\n".join(self.LINES) + "\r\n").encode()),
+                         ([line.encode() for line in self.LINES], warning.format(1)))
         receipts = self.fila("enqueue", "--queue", self.queue, "--json", data=b"\n\n")
         self.assertEqual(len([json.loads(line) for line in receipts.splitlines()]), 2)
 
     def test_can_be_skipped(self) -> None:
         windows = "\ufeff" + "\r\n".join(self.LINES) + "\r\n "
-        for data in "\n".join(self.LINES).encode(), *(windows.encode(encoding) for encoding in ENCODINGS):
+        for data in "\n".join(self.LINES).encode(), windows.encode():
             self.assertEqual(self.enqueued(data, "--skip-blank"), ([b"a", b" b "], ""))
         self.assertEqual(self.enqueued(windows.encode(), "--skip-blank", "--raw"), ([b"a\r", b" b \r"], ""))
         self.assertEqual(self.fila("enqueue", "--skip-blank", data=b"\n\n"), "")
@@ -150,7 +174,7 @@ class TooMuch(Case):
                 with open(path, "rb") as stdin:
                     self.refused(cause, "fila", *command, data=stdin)
         for flag in ("--config", "--auth_file"):
-            self.refused("16 levels", *node, flag, saved(("a." * 100_000 + "a = 1").encode("utf-16")))
+            self.refused("16 levels", *node, flag, saved(("a." * 100_000 + "a = 1").encode()))
         self.refused("4096", "fila", "status", "--token-file", saved(b"a" * 4097))
 
     def test_does_not_stop_the_other_tasks(self):
@@ -189,7 +213,7 @@ class Selections(Case):
 class Values(Case):
     def test_reach_the_queue(self):
         shown = self.fila("queue", "update", self.queue, "--max-bytes", "1.5 MB", "--rate", "30/min", "--ttl", "1h 30m")
-        for meant in ("1500000", "0.5 per second", "1h30m"):
+        for meant in ("1500000", "30 per minute", "1h30m"):
             self.assertIn(meant, shown)
 
     def test_of_schedules_mean_the_same_on_all_nodes(self):

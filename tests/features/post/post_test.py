@@ -38,7 +38,7 @@ class Signatures(Case):
         tasks = [self.add(payload) for payload in payloads]
         self.assertEqual(self.work(url, count=3, FILA_WEBHOOK_SECRET=right), "")
         self.assertEqual([self.result(task) for task in tasks], payloads)
-        for text, encoding in (f"{right} {other}", "utf-8-sig"), (f"# old\r\n{other}\r\n\r\n{right}\r\n", "utf-16"):
+        for text, encoding in (f"{right} {other}", "utf-8-sig"), (f"# old\r\n{other}\r\n\r\n{right}\r\n", "utf-8"):
             self.add()
             self.work(url, "--secret-file", self.file("secret", text, encoding), FILA_WEBHOOK_SECRET=other)
         self.add()
@@ -155,6 +155,8 @@ class Requests(Case):
             ("media type", url, "--content-type", "a/b\nC: d"),
             ("can't be read", url, "--secret-file", "whsec_hush"),
             ("line 2 is not a secret", url, "--secret-file", self.file("plain", "\n" + "hush" * 10)),
+            ("line 1 has a zero byte", url, "--secret-file", self.file("secret16", "whsec_hush", "utf-16")),
+            ("line 1 is not UTF-8", url, "--post-headers-file", self.file("latin", "# é\nKey: hush", "latin-1")),
             ("less than 24 bytes", url, "--secret-file", self.file("short", "whsec_hush")),
             ("line 1 is not", url, "--post-headers-file", self.file("token", "hush")),
             ("can't set content-length", url, "--post-headers-file", self.file("length", "Content-Length: 1")),
@@ -188,7 +190,7 @@ class Answers(Case):
                  ("deflate", zlib.compress(b"d"), b"d"), ("deflate", zlib.compress(b"e", wbits=-15), b"e"),
                  ("br", by_node(b"f"), b"f"), ("zstd", stored_by_zstd(b"g") + stored_by_zstd(b"h"), b"gh"),
                  ("deflate, gzip", gzip.compress(zlib.compress(b"i")), b"i"), ("gzip", b"", b""),
-                 ("UTF-8", b"a mistake", b"a mistake"), ("gzip", b"not so", b"not so"), ("identity", b"j", b"j"),
+                 ("UTF-8", b"a mistake", b"a mistake"), ("identity", b"j", b"j"),
                  ("gzip", gzip.compress(long), long[:65536]), ("br", by_node(long), long[:65536]),
                  ("zstd", stored_by_zstd(long), long[:65536]), ("gzip", gzip.compress(bytes(10**7)), bytes(65536)),
                  ("deflate", dots + flushing.flush(), b"." * 65536), ("gzip", gzip.compress(b"k") + b"\r\n", b"k")]
@@ -210,7 +212,8 @@ class Answers(Case):
                  ("zstd", stored_by_zstd(long[:70_000]))]
         cases = [(coding, broken) for coding, body in whole for broken in (body[:-1], flipped(body, 0))]
         cases += [(coding, flipped(body, -5)) for coding, body in whole[:3]]  # only the checksum shows this
-        cases += [("deflate, gzip", gzip.compress(flipped(zlib.compress(b"c"), -1)))]
+        cases += [("deflate, gzip", gzip.compress(flipped(zlib.compress(b"c"), -1))),
+                  ("gzip", base64.b64encode(gzip.compress(b"d")))]  # as from a gateway that takes it for text
         steps = [answer(200, body, f"Content-Encoding: {coding}") for coding, body in cases]
         endpoint = self.serve(*(each for step in steps for each in (step, answer())))
         self.fill(2 * len(steps), attempts=1)

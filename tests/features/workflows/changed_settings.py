@@ -29,7 +29,8 @@ class ChangedSettings(Case):
         for typed, seconds, shown in (("6/h", 600, "6 per hour"), ("1 a day", 86400, "1 per day"),
                                       ("2/week", 302400, "2 per week"), ("1/month", 2592000, "1 per 30 days"),
                                       ("1/7s", 7, "1 per 7 seconds"), ("1/31d", 2678400, "1 per 31 days"),
-                                      ("90/min", 2 / 3, "1.5 per second")):
+                                      ("90/min", 2 / 3, "1.5 per second"), ("0.1", 10, "6 per minute"),
+                                      ("0.007", 1000 / 7, "0.007 per second")):
             for text in typed, shown:
                 self.assertEqual(self.update("rates", "--rate", text, "--rate-per-group", text), "")
                 [own] = c.json("group", "update", "rates", "ana", "--rate", text)

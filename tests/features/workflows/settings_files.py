@@ -216,6 +216,6 @@ class SettingsFiles(Case):
         text = ('# Zoë\r\n[queues.saved]\r\n\tretry-delay = " 2 min "  # why\r\n'
                 '[queues.saved.groups."Zoë"]\r\nrate = 0.5')
         self.assertEqual(self.apply(text).returncode, 0)
-        for encoding in ("utf-8-sig", "utf-16", "utf-16-be"):
-            self.assertEqual(self.apply(text, encoding=encoding).stdout, "nothing to change\n", encoding)
-        self.assertIn("UTF-8", self.apply(text, encoding="cp1252").stderr)
+        self.assertEqual(self.apply(text, encoding="utf-8-sig").stdout, "nothing to change\n")
+        for encoding in ("cp1252", "utf-16", "utf-16-be"):
+            self.assertRegex(self.apply(text, encoding=encoding).stderr, r"fila\.toml:1: .*save it as UTF-8", encoding)

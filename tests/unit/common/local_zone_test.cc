@@ -58,7 +58,7 @@ TEST_F(LocalTime, FollowsEveryFormOfTz) {
       {"AAA3BBB", "01-15 15:00:00", "07-15 14:00:00"},
       {"EST5EDT", "01-15 17:00:00", "07-15 16:00:00"},
       {"Europe/Lisbon", "01-15 12:00:00", "07-15 11:00:00"},
-      {":europe/lisbon", "01-15 12:00:00", "07-15 11:00:00"},
+      {":Europe/Lisbon", "01-15 12:00:00", "07-15 11:00:00"},
       {"/usr/share/zoneinfo/Asia/Tokyo", "01-15 03:00:00", "07-15 03:00:00"},
       {":/usr/share/zoneinfo/Asia/Tokyo", "01-15 03:00:00", "07-15 03:00:00"},
       {"Etc/UTC", "01-15 12:00:00", "07-15 12:00:00"},
@@ -89,8 +89,9 @@ TEST_F(LocalTime, TodayIsTheLocalDay) {
 }
 
 TEST_F(LocalTime, IsRefusedIfTzMeansNothing) {
-  for (const char* zone : {"Mars/Olympus", "BRT", "B3", "+03:00", "-3", "BRT25", "BRT3 ", "<+03-3", "/no/such/file",
-                           "/dev/null", "Europe", "CET-1CEST,M3.5.0", "CET-1CEST,M13.5.0,M10.5.0", "AAA3BBB,J0,J366"}) {
+  for (const char* zone :
+       {"Mars/Olympus", "BRT", "B3", "+03:00", "-3", "BRT25", "BRT3 ", "<+03-3", "/no/such/file", "/dev/null", "Europe",
+        "Europe/Lisboa", "europe/lisbon", "CET-1CEST,M3.5.0", "CET-1CEST,M13.5.0,M10.5.0", "AAA3BBB,J0,J366"}) {
     EXPECT_THAT(Read(zone, "12:00"), ::testing::HasSubstr("TZ=")) << zone;
     EXPECT_THAT(Read(zone, "2026-07-15 12:00"), ::testing::HasSubstr(zone));
     for (const char* text : {"2026-07-15T11:00Z", "2026-07-15 12:00 +01:00", "2026-07-15 12:00 Europe/Lisbon"}) {

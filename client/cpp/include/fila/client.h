@@ -14,10 +14,10 @@
 //
 // Batching: the client sends the tasks of Enqueue and EnqueueAsync together, up to 1,000 per message, and for
 // any number of queues. A full or forbidden queue holds up no other. While Options::messages_in_flight_max messages are
-// unanswered, new tasks wait for the next one. Until all nodes have 0.4.0, each queue has messages of its own. Each
-// queue's tasks are sent in the order of the calls. If the connection breaks, the unconfirmed tasks are sent again in
-// the same order. Only a task that a node refuses for the moment can fall behind later ones, but never behind one with
-// the same replace_key: that one is not sent until the earlier call has ended. Acks are batched too.
+// unanswered, new tasks wait for the next one. Each queue's tasks are sent in the order of the calls. If the connection
+// breaks, the unconfirmed tasks are sent again in the same order. Only a task that a node refuses for the moment can
+// fall behind later ones, but never behind one with the same replace_key: that one is not sent until the earlier call
+// has ended. Acks are batched too.
 //
 // Choice of node: the client looks for the leader again when a connection breaks, when leadership moves, or when the
 // leader stops answering. If it can't reach the leader within Options::leader_patience, it calls another node, which
@@ -104,7 +104,7 @@ class Client {
   // single task that failed. If an earlier attempt got no answer, the outcome of a failed task is unknown, unless its
   // error proves that the task was not added. If tasks share a replace_key, the batch is made atomic, or a retry could
   // add a refused one after a later one. Batches that are in progress at the same time have no order. If the request's
-  // queue is "-", each task names its own; that needs 0.4.0 on all nodes.
+  // queue is "-", each task names its own.
   absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> EnqueueBatch(v1::EnqueueBatchRequest request);
   void EnqueueBatchAsync(v1::EnqueueBatchRequest request, BatchCallback done);
 

@@ -64,7 +64,6 @@ class Security {
   // Adds the token to a call, if there is one. Reads the file again at most once a second. While the file can't be
   // read, uses the last token.
   void AddToken(grpc::ClientContext* context) const;
-  void ShowToken(grpc::ClientContext* context) const { AddToken(context); }  // its name in the first release
 
   // Reads all files again, at once.
   Reading Reread() const;

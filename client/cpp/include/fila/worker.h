@@ -106,7 +106,6 @@ class Worker {
   uint64_t handled() const;
   // Tasks that were leased and returned without starting a handler.
   uint64_t returned() const;
-  uint64_t given_back() const { return returned(); }  // its name in the first release
   // Tasks that could not be returned. They are delivered again when their leases expire.
   uint64_t left_leased() const;
   // Abandoned handlers that are still running.

@@ -6,7 +6,6 @@
 #error "Fila's worker needs C++20: compile with -std=c++20"
 #endif
 
-#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <stop_token>
@@ -25,35 +24,45 @@ namespace fila::client {
 // minutes, so that 20 attempts span about an hour. Up to a quarter is added at random, so that tasks return apart.
 absl::Duration RetryDelay(uint32_t attempt);
 
-// As Verdict::delay: the queue's backoff. Until all nodes have 0.5.0, that is RetryDelay, which `settled` always sees.
+// As Verdict::delay: the queue's backoff.
 inline constexpr absl::Duration kAutomaticDelay = absl::Nanoseconds(-1);
 
-// The handler's decision about a task. Make one with Done, Retry, Reject or Snooze.
-struct Verdict {
+// The handler's decision about a task. Make one with Done, Retry, Reject, Snooze, NotBegun or Leave.
+class Verdict {
+ public:
   enum class Kind {
     kAck,       // done
     kNack,      // failed: deliver it again after `delay`; counts as an attempt
     kNotBegun,  // deliver it again at once; does not count as an attempt
     kLeave,     // do nothing: it is delivered again when its lease expires
-    // Too early: deliver it again after exactly `delay` (by default at once), and show `reason` meanwhile. Does not
-    // count as an attempt. If the cluster refuses this until it is upgraded, the worker logs that and sends a kNack.
-    kSnooze,
+    kSnooze,    // too early: deliver it again after exactly `delay`, and show `reason`; does not count as an attempt
   };
 
   // The task is done. `result` is for those who wait for it.
-  static Verdict Done(std::string result = {}) { return {.result = std::move(result)}; }
+  static Verdict Done(std::string result = {}) {
+    Verdict done(Kind::kAck);
+    done.result = std::move(result);
+    return done;
+  }
   // The attempt has failed. The task is retried after the queue's backoff, or after at least `delay`.
   static Verdict Retry(std::string reason, absl::Duration delay = kAutomaticDelay) {
-    return {.kind = Kind::kNack, .reason = std::move(reason), .delay = delay};
+    return Verdict(Kind::kNack, std::move(reason), delay);
   }
   // The task can never succeed, and becomes a dead letter.
   static Verdict Reject(std::string reason) {
-    return {.kind = Kind::kNack, .reason = std::move(reason), .reject = true};
+    Verdict rejected(Kind::kNack, std::move(reason));
+    rejected.reject = true;
+    return rejected;
   }
   // It is too early. The task waits for `delay`, and the attempt does not count.
   static Verdict Snooze(absl::Duration delay, std::string reason = {}) {
-    return {.kind = Kind::kSnooze, .reason = std::move(reason), .delay = delay};
+    return Verdict(Kind::kSnooze, std::move(reason), delay);
   }
+  // The handler has not begun. The task is ready again at once, and the attempt does not count. Only the worker's
+  // `settled` sees `reason`.
+  static Verdict NotBegun(std::string reason = {}) { return Verdict(Kind::kNotBegun, std::move(reason)); }
+  // The worker sends nothing, so the task is delivered again when its lease expires.
+  static Verdict Leave() { return Verdict(Kind::kLeave); }
 
   // Adds one to `follow_ups`, as in `return Verdict::Done().Then("thumbnails", path);`.
   Verdict& Then(std::string_view queue, TaskOrPayload task) & {
@@ -64,13 +73,13 @@ struct Verdict {
   }
   Verdict Then(std::string_view queue, TaskOrPayload task) && { return std::move(Then(queue, std::move(task))); }
 
-  // If your braces leave it out, it is kAck, unless they have `reject`, or both a `reason` and a `delay`. One of those
-  // two says too little: programs write `{.reason = "sent before"}`, or `Verdict v{.delay = …}` and set `kind` later.
-  Kind kind = kOmitted;
-  std::string reason = {};                 // for a nack: why it failed, for people; empty: the worker fills it in
-  absl::Duration delay = kAutomaticDelay;  // for a nack; the queue's retry_delay can make it longer
-  bool reject = false;                     // for a nack: the task can never succeed, so make it a dead letter
-  std::string result = {};                 // for an ack: what the task produced, up to 64 KiB
+  // The functions above set these five, and `settled` can read them.
+  Kind kind;
+  std::string reason;       // for people; if a nack has none, the worker fills it in
+  absl::Duration delay;     // of a snooze or a nack; the queue's retry_delay can make a nack's longer
+  bool reject = false;      // for a nack: the task can never succeed, so make it a dead letter
+  std::string result = {};  // for an ack: what the task produced, up to 64 KiB
+
   // For an ack: up to 1,000 next tasks. They are added if and only if this one ends. If one of them can never be added,
   // this task becomes a dead letter. Those without a trace context get this task's.
   std::vector<v1::EnqueueRequest> follow_ups = {};
@@ -85,17 +94,9 @@ struct Verdict {
   // For a nack: where it failed, or whatever is too long for `reason`. A node keeps 4 KiB, from its start and its end.
   std::string stack_trace = {};
 
-  // Not for users. It comes last, so that its initialiser sees all other fields.
-  bool kind_inferred = InferKind();
-
  private:
-  static constexpr Kind kOmitted = static_cast<Kind>(-1);
-
-  bool InferKind() {
-    if (kind != kOmitted) return false;
-    kind = reject || (!reason.empty() && delay != kAutomaticDelay) ? Kind::kNack : Kind::kAck;
-    return true;
-  }
+  explicit Verdict(Kind decided, std::string why = {}, absl::Duration pause = absl::ZeroDuration())
+      : kind(decided), reason(std::move(why)), delay(pause) {}
 };
 
 // What a handler can get as its second parameter. Any thread can use it or a copy, at any time.
@@ -128,7 +129,7 @@ class Attempt {
 
   // Saves where the task's next delivery should go on, as LeasedTask::checkpoint. Returns when a majority of the nodes
   // has it; while none answers, it tries for as long as the lease lasts. INVALID_ARGUMENT: it has more than
-  // kCheckpointBytesMax. ABORTED: the lease has ended. FAILED_PRECONDITION: a node is older than 0.6.0.
+  // kCheckpointBytesMax. ABORTED: the lease has ended.
   absl::Status SaveCheckpoint(std::string checkpoint) const {
     return save_ == nullptr ? absl::OkStatus() : save_(std::move(checkpoint));
   }
@@ -147,41 +148,17 @@ enum class Interruption {
   kLeaseLost,  // the task was cancelled or released, or its lease has expired
 };
 
-// The node's answer to the ack or nack of a task. The first release passed only its status, so it can be used like one.
+// The node's answer to the ack or nack of a task.
 struct Settlement {
-  // Callable, so that both `settlement.status` and `settlement.status()` compile.
-  struct Answer : absl::StatusOr<v1::AckStatus> {
-    using StatusOr::StatusOr;
-    Answer() = default;
-    Answer(StatusOr answer) : StatusOr(std::move(answer)) {}
-    const absl::Status& operator()() const { return status(); }
-  };
-
-  Answer status = v1::ACK_STATUS_OK;
+  absl::StatusOr<v1::AckStatus> status = v1::ACK_STATUS_OK;
   bool dead = false;  // after a nack: the task has used up its attempts and is a dead letter
   // If the attempt was over, the handler's verdict is not sent, and the status is STALE_LEASE. After a grace period,
   // this is kNone, and the worker's own nack replaces the verdict.
   Interruption interruption = Interruption::kNone;
-
-  operator const absl::StatusOr<v1::AckStatus>&() const { return status; }
-  bool ok() const { return status.ok(); }
-  const v1::AckStatus& operator*() const { return *status; }
-  const v1::AckStatus& value() const { return status.value(); }
-  v1::AckStatus value_or(v1::AckStatus other) const { return status.value_or(other); }
 };
 
-// Called after each task with the node's answer to its ack or nack (OK for kLeave). One call at a time; must not
-// block. The last parameter can also be a `const absl::StatusOr<v1::AckStatus>&`, as in the first release.
-struct SettledCallback : std::function<void(const v1::LeasedTask&, const Verdict&, const Settlement&)> {
-  using function::function;
-  using function::operator();
-  SettledCallback() = default;
-  SettledCallback(function settled) : function(std::move(settled)) {}
-  template <std::convertible_to<absl::StatusOr<v1::AckStatus>> Status>
-  void operator()(const v1::LeasedTask& task, const Verdict& verdict, const Status& status) const {
-    (*this)(task, verdict, Settlement{.status = status});
-  }
-};
+// Called after each task with the node's answer to its ack or nack (OK for kLeave). One call at a time; must not block.
+using SettledCallback = std::function<void(const v1::LeasedTask&, const Verdict&, const Settlement&)>;
 
 struct WorkerOptions {
   enum class WhenEmpty {
@@ -201,7 +178,7 @@ struct WorkerOptions {
   absl::Duration wait = absl::Seconds(20);               // how long to wait for a task
   uint64_t tasks_max = 0;                                // end after this many tasks; 0: no limit
   WhenEmpty when_empty = WhenEmpty::kWaitOn;
-  // Gets a line for people when a handler throws, or a result, a follow-up task or a snooze is refused. Unless you pass
+  // Gets a line for people when a handler throws, or a result or a follow-up task is refused. Unless you pass
   // `settled`, also when a task fails, dies or loses its lease. Must not block. Null: they go to the client's log.
   std::function<void(const std::string&)> log = nullptr;
   // How long running handlers can go on after Stop, or after an error that ends the worker. Then those with a token

@@ -26,15 +26,6 @@ std::string ValuesInJson(const std::string& bytes) {
   }
 }
 
-std::string SavedAsUtf16(const std::u16string& text, Encoding encoding = Encoding::kUtf16Little) {
-  const int first = encoding == Encoding::kUtf16Big ? 8 : 0;
-  std::string bytes;
-  for (const char16_t unit : u"\ufeff" + text) {
-    bytes += {static_cast<char>(unit >> first), static_cast<char>(unit >> (8 - first))};
-  }
-  return bytes;
-}
-
 TEST(JsonObjects, TheLayoutDoesNotMatter) {
   for (const char* text : {"{\"a\":\"x\"}\n{\"a\":\"}\"}", "\ufeff{\"a\":\"x\"}\r\n\r\n\ufeff{\"a\":\"}\"}\r\n",
                            R"([{"a":"x"},{"a":"}"}])", "[\n {\n  \"a\": \"x\"\n }\n]\n[]\n{\n \"a\": \"}\"\n}\n"}) {
@@ -42,15 +33,17 @@ TEST(JsonObjects, TheLayoutDoesNotMatter) {
   }
 }
 
-TEST(JsonObjects, NoCharacterIsLostBetweenPiecesOfUtf16) {
-  std::u16string wide;
-  std::string expected;
-  for (int i = 0; i < 5000; ++i) {
-    wide += u"😀\ufeff";
-    expected += "😀\ufeff";
-  }
-  for (const Encoding encoding : {Encoding::kUtf16Little, Encoding::kUtf16Big}) {
-    EXPECT_TRUE(ValuesInJson(SavedAsUtf16(u"{\"a\":\"" + wide + u"\"}\r\n", encoding)) == expected);
+TEST(JsonObjects, NoCharacterIsLostBetweenPieces) {
+  std::string text;
+  for (int i = 0; i < 5000; ++i) text += "😀\ufeff";
+  EXPECT_TRUE(ValuesInJson("{\"a\":\"" + text + "\"}\r\n") == text);
+}
+
+TEST(JsonObjects, Utf16AndUtf32AreNamed) {
+  using std::string_literals::operator""s;
+  for (const std::string& bytes :
+       {"\xff\xfe{\0}\0"s, "\xfe\xff\0{\0}"s, "{\0}\0"s, "\0{\0}"s, "[\0]\0"s, "{\0\0\0}\0\0\0"s}) {
+    EXPECT_TRUE(ValuesInJson(bytes).starts_with(" 1: the input has a zero byte, as UTF-16")) << ValuesInJson(bytes);
   }
 }
 
@@ -61,9 +54,7 @@ TEST(JsonObjects, AMistakeHasItsLine) {
       {good + "{\"a\":\"y\"\n{}\n", "this is not valid JSON; see line 4"},
       {good + R"({"a":"y)", "the input ends too early"},
       {"[" + good, "the input ends too early"},
-      {good + "{\"a\":\"\xe9\"}", "this is not UTF-8"},
-      {SavedAsUtf16(u"{\"a\":\"x\"}\n\n") + "{", "the input ends too early"},
-      {SavedAsUtf16(u"{\"a\":\"x\"}\n\n{\"a\":\"\xd800\"}"), "the input is UTF-16 with a broken character"}};
+      {good + "{\"a\":\"\xe9\"}", "this is not UTF-8"}};
   for (const auto& [text, words] : mistakes) {
     EXPECT_TRUE(ValuesInJson(text).starts_with("x 3: " + words)) << ValuesInJson(text);
   }

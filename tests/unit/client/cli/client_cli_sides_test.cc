@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/cli/cluster/data_verdict.h"
 #include "client/cli/cluster/sides.h"
 #include "common/cluster/lineage.h"
 
@@ -43,23 +42,6 @@ TEST(Sides, EntriesInDoubtMakeASideOnlyOnceThereIsAChoice) {
   const client::ServerStatus newer = NodeWithTail(2, 4, 9, 14);
   EXPECT_EQ(SidesAmong({in_doubt, newer}), "21;");
   EXPECT_EQ(SidesAmong({in_doubt, newer, NodeWithTail(3, 1, 1, 6)}), "13;2;");
-}
-
-TEST(Sides, TheVerdictOfAReleasedNodeIsReadFromItsWords) {
-  const std::vector<std::pair<std::string, v1::DataVerdict>> sentences = {
-      {"disk low", v1::DATA_VERDICT_NO_DOUBT},
-      {"wiped: can't vote, and too few voters are left to let it", v1::DATA_VERDICT_WIPED},
-      {"wiped: came back with an older copy of its data, and can't vote", v1::DATA_VERDICT_OLDER_COPY},
-      {"set aside: its data has another history. Compare the sides with `fila status`", v1::DATA_VERDICT_SET_ASIDE},
-      {"belongs to another cluster. Compare the sides with `fila status`", v1::DATA_VERDICT_OTHER_HISTORY},
-      {"runs, but its `peers` lack node 2, and it may lead alone", v1::DATA_VERDICT_MAY_LEAD_ALONE}};
-  for (const auto& [condition, verdict] : sentences) {
-    v1::Member node;
-    node.set_condition(condition);
-    EXPECT_EQ(DataVerdictOf(node), verdict) << condition;
-    node.set_data_verdict(v1::DATA_VERDICT_WIPED);
-    EXPECT_EQ(DataVerdictOf(node), v1::DATA_VERDICT_WIPED) << "the field decides";
-  }
 }
 
 }  // namespace

@@ -236,7 +236,7 @@ TEST_F(CliTest, EnqueueAddsATaskPerLineAndAnswersInOrder) {
   EXPECT_EQ(ran.code, kExitDone) << ran.err;
   const auto look = cluster_.Look();
   ASSERT_EQ(cluster_.accepted.size(), 5003u);
-  EXPECT_EQ(cluster_.accepted[0].payload, "first\r");
+  EXPECT_EQ(cluster_.accepted[0].payload, "first");
   EXPECT_EQ(cluster_.accepted[1].payload, "");
   EXPECT_EQ(cluster_.accepted[5001].payload, "line 4999");
   EXPECT_EQ(cluster_.accepted[5002].payload, "no newline");
@@ -612,7 +612,7 @@ TEST(InterruptibleInput, ReadsToTheEndAndThrowsIfItCantRead) {
 TEST_F(CliTest, QueuesAndStatusAreTablesOrJson) {
   Fila({"enqueue", "--payload", "x"});
   EXPECT_EQ(Lines(Fila({"queue", "list"}).out)[1],
-            "default      1       0        0     0  0s      -       ?       ?        ?         0B     -");
+            "default      1       0        0     0  0s      -            0  ?        ?         0B     -");
   EXPECT_EQ(Json::parse(Fila({"queue", "stats", "--json"}).out)["ready"], 1);
   EXPECT_EQ(Fila({"queue", "stats", "--queue", "absent"}).code, kExitNothing);
   const Json status = Json::parse(Fila({"status", "--json"}).out);

@@ -246,22 +246,11 @@ TEST_F(CliTest, WorkRunsACommandAndChecksItsExitCode) {
   EXPECT_EQ(written.str(), "good id-good\nbad id-bad\n");
 }
 
-TEST_F(CliTest, TheRetryDelayGrowsWithEachFailure) {
+TEST_F(CliTest, AFailedCommandAsksForTheBackoffOfItsQueue) {
   Put("x");
-  for (const uint32_t attempt : {2, 7, 12, 4'000'000}) {
-    v1::LeasedTask task = cluster_.to_lease.front();
-    task.set_attempt(attempt);
-    cluster_.to_lease.push_back(task);
-  }
-  EXPECT_EQ(Fila({"work", "--count", "5", "--exec", "false"}).code, kExitFailed);
+  EXPECT_EQ(Fila({"work", "--exec", "false"}).code, kExitFailed);
   const auto look = cluster_.Look();
-  std::sort(cluster_.nack_delays_ms.begin(), cluster_.nack_delays_ms.end());
-  const std::vector<int64_t> least = {100, 200, 6400, 204'800, 420'000};
-  ASSERT_EQ(cluster_.nack_delays_ms.size(), least.size());
-  for (size_t i = 0; i < least.size(); ++i) {
-    EXPECT_GE(cluster_.nack_delays_ms[i], least[i]);
-    EXPECT_LE(cluster_.nack_delays_ms[i], least[i] * 5 / 4);
-  }
+  EXPECT_EQ(cluster_.nack_delays_ms, std::vector<int64_t>{cluster_.kBackoff});
 }
 
 TEST_F(CliTest, AnAttemptBeginsOnlyWhenTheOneBeforeIsGone) {

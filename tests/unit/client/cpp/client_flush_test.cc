@@ -212,12 +212,6 @@ TEST_F(Flushing, ATypeThatConvertsToATaskIsNoPayload) {
   EXPECT_THAT(Added(), ElementsAre("the task"));
 }
 
-TEST_F(Flushing, AnAddressWithoutAPortGetsOnlyAWarning) {
-  Client client(With({.servers = {"unix-abstract:fila-test-absent"}}));
-  EXPECT_TRUE(client.status().ok());
-  EXPECT_THAT(log_, ElementsAre(HasSubstr("servers: ")));
-}
-
 TEST_F(Flushing, BadOptionsFailEveryCall) {
   for (const Options& options : {With({.servers = {"no port"}}), With({.timeout = absl::ZeroDuration()})}) {
     Client client(options);
@@ -234,10 +228,18 @@ TEST_F(Flushing, BadOptionsFailEveryCall) {
   EXPECT_THAT(log_, ElementsAre(HasSubstr("is not a server address"), HasSubstr("timeout")));
 }
 
-TEST_F(Flushing, ABadAddressBesideGoodOnesIsOnlyLogged) {
+TEST_F(Flushing, OneBadAddressAmongGoodOnesIsNamed) {
+  for (const char* bad : {"localhost", "unix:/absent", "unix-abstract:absent"}) {
+    const absl::Status status = Client(With({.servers = {node_.address(), bad}})).status();
+    EXPECT_TRUE(absl::IsInvalidArgument(status)) << status;
+    EXPECT_THAT(std::string(status.message()), HasSubstr(absl::StrCat(bad, "\" is not a server address")));
+  }
+}
+
+TEST_F(Flushing, AnEntryOfTheServersCanBeAList) {
   Client client(With({.servers = {"", node_.address() + "," + node_.address()}}));
   EXPECT_TRUE(client.Enqueue("q", "x").ok());
-  EXPECT_THAT(log_, ElementsAre(HasSubstr("servers: ")));
+  EXPECT_THAT(log_, ElementsAre());
 }
 
 }  // namespace

@@ -50,6 +50,8 @@ inline grpc::Status ToGrpc(const google::rpc::Status& status) {
 
 // The state shared by all fake nodes of a test: who leads, which tasks were accepted, and so on.
 struct FakeCluster {
+  static constexpr int64_t kBackoff = -1;
+
   struct Accepted {
     std::string queue, id, payload;
   };
@@ -67,11 +69,10 @@ struct FakeCluster {
   std::deque<v1::LeasedTask> to_lease;
   std::vector<std::string> acked, nacked, rejected, extended;
   std::vector<std::string> nack_notes, extension_notes;  // of progress
-  std::vector<int64_t> nack_delays_ms;                   // one per lease
+  std::vector<int64_t> nack_delays_ms;                   // one per lease, or kBackoff
   uint32_t silent = 0;                                   // the node that the others can't hear
   uint64_t refused_returns = 0;  // Nacks with not_begun that were refused because takes_back is false
   bool takes_back = true;
-  bool knows_snoozes = true;
   uint64_t questions = 0;                  // GetClusterStatus calls at all nodes
   bool leader_answers_late = false;        // the leader answers GetClusterStatus after 50 ms
   std::map<uint32_t, uint64_t> committed;  // by node id; missing: 0
@@ -160,7 +161,6 @@ class FakeNode {
   std::map<std::string, std::deque<google::rpc::Status>> task_errors;  // by payload, for the next attempts of that task
   std::deque<grpc::Status> batch_errors;                               // for the next calls
   std::deque<grpc::Status> dequeue_errors;                             // for the next calls; the tasks are kept
-  bool takes_several = false;     // says that an EnqueueStream takes several queues in a message
   bool hands_out = false;         // tasks from an EnqueueStream can be leased at once
   uint64_t answers_after = 0;     // answers EnqueueStreams only some time after this many acks
   bool last_attempt = false;      // a nacked task becomes a dead letter
@@ -228,7 +228,6 @@ class FakeNode {
         v1::EnqueueStreamResponse response;
         response.set_confirmed_sequence(request.sequence());
         lock.lock();
-        response.set_takes_several_queues(node_.takes_several);
         ++node_.messages;
         cluster_.changed.notify_all();
         cluster_.changed.wait(lock, [&] { return node_.answering || node_.dead_ || context->IsCancelled(); });
@@ -239,7 +238,7 @@ class FakeNode {
           v1::EnqueueStreamResult* result = response.add_results();
           result->set_sequence(request.sequence());
           result->set_position(static_cast<uint32_t>(i));
-          const bool several = node_.takes_several && request.queue() == "-";
+          const bool several = request.queue() == "-";
           const std::string queue = several ? request.tasks(i).queue() : request.queue();
           if (several) request.mutable_tasks(i)->clear_queue();
           *result->mutable_result() = node_.Decide(queue, request.tasks(i));
@@ -306,6 +305,7 @@ class FakeNode {
       if (!request->has_wait()) cluster_.asked_at_once.insert(request->request_id());
       const int most = request->max_tasks() == 0 ? 1 : static_cast<int>(request->max_tasks());
       while (!cluster_.to_lease.empty() && response->tasks_size() < most && !context->IsCancelled()) {
+        cluster_.to_lease.front().mutable_lease_duration()->set_seconds(30);
         cluster_.leased[request->request_id()].push_back(cluster_.to_lease.front());
         *response->add_tasks() = std::move(cluster_.to_lease.front());
         cluster_.to_lease.pop_front();
@@ -344,10 +344,10 @@ class FakeNode {
         ++cluster_.refused_returns;
         return ToGrpc(FilaError(14, "NO_LEADER"));
       }
-      if (request->snooze() && !cluster_.knows_snoozes) return ToGrpc(FilaError(9, "UPGRADE_NEEDED"));
       if (request->not_begun()) return TakeBack(*request, response);
       for (const v1::LeaseRef& lease : request->leases()) {
-        cluster_.nack_delays_ms.push_back(request->delay().seconds() * 1000 + request->delay().nanos() / 1'000'000);
+        const int64_t delay_ms = request->delay().seconds() * 1000 + request->delay().nanos() / 1'000'000;
+        cluster_.nack_delays_ms.push_back(request->backoff() ? FakeCluster::kBackoff : delay_ms);
         cluster_.nacked.push_back(absl::StrCat(lease.task_id(), ": ", request->reason()));
         if (lease.has_progress()) cluster_.nack_notes.push_back(lease.progress().note());
         if (request->reject()) cluster_.rejected.push_back(lease.task_id());

@@ -29,7 +29,7 @@ TEST(ClientRoster, KeepsTheNewestVotersOfItsClusterAndTheirLastAddresses) {
   EXPECT_EQ(roster.voters(), (VoterAddresses{{2, "b:1"}, {3, "c:1"}}));
 }
 
-TEST(ClientRoster, BelievesAnOlderReleaseThatHasTheSameVoters) {
+TEST(ClientRoster, BelievesALaggingNodeThatHasTheSameVoters) {
   Roster roster("ours");
   roster.Learn(Naming({{1, "a:1"}, {2, "b:1"}}, 7));
   EXPECT_FALSE(roster.IsOutdated(Naming({{1, "a:1"}, {2, "b:1"}}, 0)));

@@ -337,7 +337,6 @@ TEST(Client, AFullQueueHoldsUpNoOther) {
 TEST(Client, QueuesShareMessagesAndKeepTheirOrderPastAFullOneAndABrokenStream) {
   FakeCluster cluster;
   FakeNode node(cluster, 1);
-  node.takes_several = true;
   node.task_errors["x"] = std::deque<google::rpc::Status>(1000, FilaError(8, "QUEUE_FULL", 100));
   node.cuts = {7};
   Results results;
@@ -414,15 +413,15 @@ TEST(EnqueueBacklog, OnlyARepeatedKeyHoldsUpItsQueueAndOnlyUntilItsDeadline) {
   for (const char* key : {"a", "", "", "b"}) backlog.Add("q", KeyedTask("first", key), {.deadline = SteadyTime::max()});
   backlog.Add("q", KeyedTask("overdue", "a"), {.deadline = now});
   for (const char* key : {"c", "b"}) backlog.Add("q", KeyedTask("later", key), {.deadline = SteadyTime::max()});
-  EXPECT_EQ(backlog.Compose(100, EnqueueBacklog::Queues::kOne)->tasks_size(), 4);
+  EXPECT_EQ(backlog.Compose(100)->tasks_size(), 4);
   EXPECT_FALSE(backlog.has_waiting());
   backlog.EndOverdue(now, absl::UnknownError(""), absl::UnavailableError(""));
   ASSERT_TRUE(backlog.has_waiting());
-  EXPECT_EQ(backlog.Compose(100, EnqueueBacklog::Queues::kOne)->tasks_size(), 1);
+  EXPECT_EQ(backlog.Compose(100)->tasks_size(), 1);
   backlog.Confirm(1, 0);
   backlog.DropConfirmed(0);
   ASSERT_TRUE(backlog.has_waiting());
-  EXPECT_EQ(backlog.Compose(100, EnqueueBacklog::Queues::kOne)->tasks(0).replace_key(), "b");
+  EXPECT_EQ(backlog.Compose(100)->tasks(0).replace_key(), "b");
 }
 
 // The first attempt gets no answer. If the second one fails for a task, the first one may still have added that task,

@@ -2,6 +2,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <map>
+#include <type_traits>
+
 #include "client/cpp/work/outcome_text.h"
 #include "fila/worker.h"
 #include "tests/unit/client/cpp/client_helper.h"
@@ -12,6 +15,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
+using ::testing::Pair;
 
 class Verdicts : public ::testing::Test {
  protected:
@@ -41,35 +45,22 @@ class Verdicts : public ::testing::Test {
                       }}};
 };
 
-TEST_F(Verdicts, WithoutAKindTheOtherFieldsDecide) {
-  for (const Verdict& failed : {Verdict{.reject = true}, Verdict{.reason = "down", .delay = absl::Seconds(5)},
-                                Verdict{.reject = true, .result = "half"}}) {
-    EXPECT_EQ(failed.kind, Verdict::Kind::kNack);
-  }
-  for (const Verdict& done : {Verdict{}, Verdict::Done("result"), Verdict{.reason = "sent before"},
-                              Verdict{.reason = "cached", .result = "result"}}) {
-    EXPECT_EQ(done.kind, Verdict::Kind::kAck);
-  }
-}
+// Otherwise `return {.reason = "failed"};` or `return {};` would finish a task.
+static_assert(!std::is_aggregate_v<Verdict> && !std::is_default_constructible_v<Verdict> &&
+              !std::is_constructible_v<Verdict, Verdict::Kind>);
 
-// As in `{.kind = sent ? kAck : kNack, .reason = "bounced", .reject = true}`.
-TEST_F(Verdicts, AGivenAckStandsWithOneWarning) {
-  const Verdict sent{.kind = Verdict::Kind::kAck, .reason = "bounced", .reject = true};
-  Verdict assigned;
-  assigned.reject = true;
-  assigned.kind = Verdict::Kind::kAck;
-  Handle({sent, assigned});
+TEST_F(Verdicts, EachOneReachesTheNodeAsWhatItSays) {
+  Handle({Verdict::Done(), Verdict::Retry("busy"), Verdict::Retry("later", absl::Seconds(5)),
+          Verdict::Retry("at once", absl::ZeroDuration()), Verdict::Reject("never"),
+          Verdict::Snooze(absl::Seconds(7), "early"), Verdict::Leave(), Verdict::NotBegun()});
   const auto look = cluster_.Look();
-  EXPECT_EQ(cluster_.acked.size(), 2U);
-  EXPECT_THAT(log_, ElementsAre(HasSubstr("`reject` are ignored")));
-}
-
-// As in `Verdict verdict{.delay = …}; if (!sent) verdict.kind = kNack;`.
-TEST_F(Verdicts, ADelayThatIsKeptReadyForAFailureLeavesASuccessDone) {
-  Handle({Verdict{.delay = absl::Seconds(5)}});
-  const auto look = cluster_.Look();
-  EXPECT_EQ(cluster_.acked.size(), 1U);
-  EXPECT_THAT(log_, ElementsAre(HasSubstr("for a failure, return Verdict::Retry")));
+  std::map<std::string, int64_t> delays_ms;
+  for (size_t i = 0; i < cluster_.nacked.size(); ++i) delays_ms[cluster_.nacked[i]] = cluster_.nack_delays_ms[i];
+  EXPECT_THAT(delays_ms, ElementsAre(Pair("1: busy", testing::FakeCluster::kBackoff), Pair("2: later", 5000),
+                                     Pair("3: at once", 0), Pair("4: never", 0), Pair("5: early", 7000)));
+  EXPECT_THAT(cluster_.acked, ElementsAre("0"));
+  EXPECT_THAT(cluster_.rejected, ElementsAre("4"));
+  EXPECT_THAT(cluster_.not_begun, ElementsAre("7"));
 }
 
 TEST_F(Verdicts, OnlyFailuresAreLogged) {
@@ -90,12 +81,14 @@ TEST_F(Verdicts, AProgramThatIsToldOfThemGetsNoLines) {
 TEST_F(Verdicts, TheLogSaysWhenOneDidNotCount) {
   v1::LeasedTask task;
   task.set_attempt(2);
-  EXPECT_EQ(DescribeOutcome(task, {}, {.status = v1::ACK_STATUS_ALREADY_DONE}), "");
-  EXPECT_THAT(DescribeOutcome(task, {}, {.status = v1::ACK_STATUS_STALE_LEASE}), HasSubstr("but too late"));
-  EXPECT_THAT(DescribeOutcome(task, {}, {.status = absl::UnavailableError("down")}),
+  const Verdict done = Verdict::Done();
+  EXPECT_EQ(DescribeOutcome(task, done, {.status = v1::ACK_STATUS_ALREADY_DONE}), "");
+  EXPECT_THAT(DescribeOutcome(task, done, {.status = v1::ACK_STATUS_STALE_LEASE}), HasSubstr("but too late"));
+  EXPECT_THAT(DescribeOutcome(task, done, {.status = absl::UnavailableError("down")}),
               HasSubstr("confirmed that (down)"));
-  EXPECT_EQ(DescribeOutcome(task, {}, {.status = v1::ACK_STATUS_STALE_LEASE, .interruption = Interruption::kTimedOut}),
-            "attempt 2 timed out");
+  EXPECT_EQ(
+      DescribeOutcome(task, done, {.status = v1::ACK_STATUS_STALE_LEASE, .interruption = Interruption::kTimedOut}),
+      "attempt 2 timed out");
 }
 
 TEST_F(Verdicts, AWorkerWithoutAHandlerEndsAndSaysSo) {

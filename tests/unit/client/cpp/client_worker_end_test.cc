@@ -56,7 +56,7 @@ class WorkerEnd : public ::testing::Test {
     std::mutex mutex;
     std::unique_lock lock(mutex);
     std::condition_variable_any().wait(lock, stop, [] { return false; });
-    return {};
+    return Verdict::Done();
   }
 
   fila::testing::FakeCluster cluster_;
@@ -68,30 +68,13 @@ class WorkerEnd : public ::testing::Test {
   std::optional<Worker> worker_;
 };
 
-TEST_F(WorkerEnd, ASnoozeThatNeedsAnUpgradeBecomesANackWithItsDelay) {
-  cluster_.knows_snoozes = false;
-  Put("a");
-  Put("b");
-  std::vector<std::string> log;
-  const auto snooze = [](const v1::LeasedTask&) {
-    return Verdict{.kind = Verdict::Kind::kSnooze, .reason = "busy", .delay = absl::Seconds(7), .whole_group = true};
-  };
-  Worker worker(client_, {.tasks_max = 2, .log = [&](const std::string& line) { log.push_back(line); }}, snooze,
-                nullptr);
-  EXPECT_TRUE(worker.Wait().ok());
-  const auto look = cluster_.Look();
-  EXPECT_THAT(cluster_.nacked, ElementsAre("a: busy", "b: busy"));
-  EXPECT_THAT(cluster_.nack_delays_ms, Each(7000));
-  EXPECT_THAT(log, Contains(::testing::HasSubstr("task a: a snooze needs version 0.3.0")));
-}
-
 TEST_F(WorkerEnd, APauseReturnsPrefetchedTasksAndTheyCountOnlyOnce) {
   Put("a");
   Put("b");
   Worker& worker = Start({.prefetch = 1, .tasks_max = 2}, [&](const v1::LeasedTask&, const std::stop_token&) {
     const std::lock_guard lock(starting_);
     if (worker_) worker_->Pause();
-    return Verdict{};
+    return Verdict::Done();
   });
   ASSERT_TRUE(cluster_.Await([&] { return !cluster_.acked.empty() && !cluster_.not_begun.empty(); }));
   EXPECT_EQ(worker.handled(), 1U);
@@ -103,7 +86,8 @@ TEST_F(WorkerEnd, APauseReturnsPrefetchedTasksAndTheyCountOnlyOnce) {
 }
 
 TEST_F(WorkerEnd, APausedWorkerTakesOneTaskWhenAskedTo) {
-  Worker& worker = Start({.parallelism = 3}, [](const v1::LeasedTask&, const std::stop_token&) { return Verdict{}; });
+  Worker& worker =
+      Start({.parallelism = 3}, [](const v1::LeasedTask&, const std::stop_token&) { return Verdict::Done(); });
   worker.Pause();
   Put("a");  // ends the dequeue that began before the pause, and comes back
   ASSERT_TRUE(cluster_.Await([&] { return !cluster_.not_begun.empty(); }));
@@ -126,9 +110,9 @@ TEST_F(WorkerEnd, EveryFailureHasAReasonAndTheLastProgress) {
     if (task.task_id() == "error") throw std::out_of_range("too far");
     if (task.task_id() == "text") throw "words";
     if (task.task_id() == "number") throw 7;
-    if (task.task_id() == "bytes") return {.kind = Verdict::Kind::kNack, .reason = "a\xff"};
-    if (task.task_id() == "forever") return {Verdict::Kind::kNack, "later", absl::InfiniteDuration()};
-    return {.kind = Verdict::Kind::kNack};
+    if (task.task_id() == "bytes") return Verdict::Retry("a\xff");
+    if (task.task_id() == "forever") return Verdict::Retry("later", absl::InfiniteDuration());
+    return Verdict::Retry("");
   });
   EXPECT_TRUE(worker.Wait().ok());
   const auto look = cluster_.Look();
@@ -152,7 +136,7 @@ TEST_F(WorkerEnd, TheNextAttemptOfATaskStopsTheOneBefore) {
   Put("twice");
   Worker& worker =
       Start({.parallelism = 2, .tasks_max = 2}, [&](const v1::LeasedTask& task, const std::stop_token& stop) {
-        if (task.lease_token() == 8) return Verdict{};
+        if (task.lease_token() == 8) return Verdict::Done();
         Put("twice", absl::ZeroDuration(), 8);
         return AwaitStop(stop);
       });
@@ -165,13 +149,8 @@ TEST_F(WorkerEnd, NothingIsKeptOfTasksThatHaveEnded) {
   constexpr size_t kTasks = 350;
   constexpr size_t kWays = 7;
   for (size_t i = 0; i < kTasks; ++i) Put(absl::StrCat(i), absl::Milliseconds(i % kWays == 6 ? 20 : 0));
-  v1::EnqueueRequest unsendable;
-  unsendable.set_queue("\xff");
-  const std::vector<Verdict> ends = {{},
-                                     {.kind = Verdict::Kind::kNack},
-                                     {.kind = Verdict::Kind::kNack, .reject = true},
-                                     {.kind = Verdict::Kind::kLeave},
-                                     {.follow_ups = {unsendable}}};
+  const std::vector<Verdict> ends = {Verdict::Done(), Verdict::Retry(""), Verdict::Reject(""), Verdict::Leave(),
+                                     Verdict::Done().Then("\xff", "unsendable")};
   std::vector<v1::LeasedTask> tasks(kTasks);
   Worker& worker =
       Start({.parallelism = 8, .tasks_max = kTasks}, [&](const v1::LeasedTask& task, const std::stop_token& stop) {
@@ -238,7 +217,7 @@ TEST_F(WorkerEnd, AStuckWorkerEndsAndItsHandlerCanOutliveIt) {
           thread_local absl::Cleanup at_exit = [promise = std::move(late), id = task.task_id()]() mutable {
             promise.set_value(id);
           };
-          return Verdict{};
+          return Verdict::Done();
         },
         nullptr);
     EXPECT_EQ(worker.Wait().code(), absl::StatusCode::kFailedPrecondition);
@@ -260,7 +239,7 @@ TEST_F(WorkerEnd, AWorkerThatNobodyWaitsForOutlastsASlowHandler) {
       Put("slow", absl::ZeroDuration(), 8);        // ends this attempt
       released.wait_for(std::chrono::seconds(2));  // longer than the watchdog's period
     }
-    return Verdict{};
+    return Verdict::Done();
   };
   const Worker worker(client_, {.prefetch = 1, .stuck_after = absl::Milliseconds(10)}, handle, nullptr);
   EXPECT_EQ(released_.wait_for(std::chrono::seconds(30)), std::future_status::ready) << "the next attempt runs";
@@ -272,13 +251,14 @@ TEST_F(WorkerEnd, FreeThreadsDoNotKeepAStuckWorkerThatTakesNoMoreTasks) {
   Worker& worker = Start({.parallelism = 2, .tasks_max = 1, .stuck_after = absl::Milliseconds(10)},
                          [released = released_](const v1::LeasedTask&, const std::stop_token&) {
                            released.wait();
-                           return Verdict{};
+                           return Verdict::Done();
                          });
   EXPECT_EQ(worker.Wait().code(), absl::StatusCode::kFailedPrecondition);
 }
 
 TEST_F(WorkerEnd, AWorkerWithoutThreadsEndsAtOnce) {
-  Worker& worker = Start({.parallelism = 0}, [](const v1::LeasedTask&, const std::stop_token&) { return Verdict{}; });
+  Worker& worker =
+      Start({.parallelism = 0}, [](const v1::LeasedTask&, const std::stop_token&) { return Verdict::Done(); });
   EXPECT_EQ(worker.Wait().code(), absl::StatusCode::kInvalidArgument);
 }
 

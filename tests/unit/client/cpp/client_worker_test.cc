@@ -47,7 +47,7 @@ TEST_F(WorkerTest, HandlesNoMoreThanTasksMax) {
       client_, {.queue = "q", .tasks_max = 4},
       [&](const v1::LeasedTask& task) {
         Note(handled, task.task_id());
-        return Verdict{};
+        return Verdict::Done();
       },
       nullptr);
   EXPECT_TRUE(worker.Wait().ok());
@@ -63,7 +63,7 @@ TEST_F(WorkerTest, EndsWhenTheQueueStaysEmpty) {
   Worker worker(
       client_,
       {.queue = "q", .parallelism = 2, .wait = absl::Milliseconds(50), .when_empty = WorkerOptions::WhenEmpty::kEnd},
-      [](const v1::LeasedTask&) { return Verdict{}; }, nullptr);
+      [](const v1::LeasedTask&) { return Verdict::Done(); }, nullptr);
   EXPECT_TRUE(worker.Wait().ok());
   EXPECT_EQ(worker.handled(), 3u);
 }
@@ -72,8 +72,7 @@ TEST_F(WorkerTest, ReturnsTasksThatTheHandlerRejects) {
   Put(1);
   std::vector<std::string> settled;
   Worker worker(
-      client_, {.queue = "q", .tasks_max = 1},
-      [](const v1::LeasedTask&) { return Verdict{.kind = Verdict::Kind::kNack, .reason = "no"}; },
+      client_, {.queue = "q", .tasks_max = 1}, [](const v1::LeasedTask&) { return Verdict::Retry("no"); },
       [&](const v1::LeasedTask& task, const Verdict&, const Settlement& settlement) {
         EXPECT_TRUE(settlement.status.ok());
         Note(settled, task.task_id());
@@ -89,10 +88,7 @@ TEST_F(WorkerTest, AResultThatIsTooLargeIsNoReasonToRepeatItsTask) {
   Put(1);
   std::vector<std::string> log;
   Worker worker(client_, {.queue = "q", .tasks_max = 1, .log = [&](const std::string& line) { Note(log, line); }},
-                [](const v1::LeasedTask&) {
-                  return Verdict{.kind = Verdict::Kind::kAck, .result = std::string(kResultBytesMax + 1, 'x')};
-                },
-                {});
+                [](const v1::LeasedTask&) { return Verdict::Done(std::string(kResultBytesMax + 1, 'x')); }, {});
   EXPECT_TRUE(worker.Wait().ok());
   const auto look = cluster_.Look();
   EXPECT_EQ(log, std::vector<std::string>{"task t0: the result was dropped: it has 65537 bytes; the limit is 65536"});
@@ -103,32 +99,14 @@ TEST_F(WorkerTest, AResultThatIsTooLargeIsNoReasonToRepeatItsTask) {
 // A node could not parse the call, and its answer would look like an unknown outcome.
 TEST_F(WorkerTest, AFollowUpThatIsNotTextRejectsItsTask) {
   Put(1);
-  v1::EnqueueRequest next;
-  next.mutable_task()->set_group("\xff");
+  v1::NewTask next;
+  next.set_group("\xff");
   Worker worker(client_, {.queue = "q", .tasks_max = 1, .log = [](const std::string&) {}},
-                [&](const v1::LeasedTask&) { return Verdict{.follow_ups = {next}}; }, {});
+                [&](const v1::LeasedTask&) { return Verdict::Done().Then("", next); }, {});
   EXPECT_TRUE(worker.Wait().ok());
   const auto look = cluster_.Look();
   EXPECT_EQ(cluster_.rejected, std::vector<std::string>{"t0"});
   EXPECT_THAT(cluster_.nacked, ::testing::ElementsAre(::testing::HasSubstr("must be UTF-8")));
-}
-
-TEST_F(WorkerTest, ANackWithoutADelayAlsoPausesAtAnOlderNode) {
-  Put(3);
-  cluster_.to_lease[0].set_attempt(5);
-  cluster_.to_lease[1].set_attempt(6);
-  cluster_.to_lease[2].set_attempt(19);
-  Worker worker(client_, {.queue = "q", .tasks_max = 3},
-                [](const v1::LeasedTask& task) {
-                  if (task.attempt() == 19) return Verdict{Verdict::Kind::kNack, "at once", absl::ZeroDuration()};
-                  return Verdict{.kind = Verdict::Kind::kNack};
-                },
-                {});
-  EXPECT_TRUE(worker.Wait().ok());
-  const auto look = cluster_.Look();
-  EXPECT_THAT(cluster_.nack_delays_ms,
-              ::testing::UnorderedElementsAre(0, ::testing::AllOf(::testing::Ge(1600), ::testing::Le(2000)),
-                                              ::testing::AllOf(::testing::Ge(3200), ::testing::Le(4000))));
 }
 
 TEST_F(WorkerTest, AcksAgainWhileNoNodeAnswers) {
@@ -138,8 +116,7 @@ TEST_F(WorkerTest, AcksAgainWhileNoNodeAnswers) {
     const auto look = cluster_.Look();
     node_.answering = false;
   }
-  Worker worker(impatient, {.queue = "q", .tasks_max = 1},
-                [](const v1::LeasedTask&) { return Verdict{.kind = Verdict::Kind::kAck}; }, {});
+  Worker worker(impatient, {.queue = "q", .tasks_max = 1}, [](const v1::LeasedTask&) { return Verdict::Done(); }, {});
   ASSERT_TRUE(cluster_.Await([&] { return node_.ack_calls >= 2; }));
   {
     const auto look = cluster_.Look();
@@ -157,7 +134,7 @@ TEST_F(WorkerTest, KeepsTheLeaseWhileTheHandlerRuns) {
       client_, {.queue = "q", .lease_duration = absl::Seconds(1), .tasks_max = 1},
       [&](const v1::LeasedTask&) {
         EXPECT_TRUE(cluster_.Await([&] { return cluster_.extended.size() >= 2; }));
-        return Verdict{};
+        return Verdict::Done();
       },
       nullptr);
   EXPECT_TRUE(worker.Wait().ok());
@@ -174,7 +151,7 @@ TEST_F(WorkerTest, StopFinishesTheRunningTaskAndReturnsPrefetchedOnes) {
       [&](const v1::LeasedTask& task) {
         Note(begun, task.task_id());
         EXPECT_TRUE(cluster_.Await([&] { return stopped.load(); }));
-        return Verdict{};
+        return Verdict::Done();
       },
       nullptr);
   ASSERT_TRUE(cluster_.Await([&] { return !begun.empty() && cluster_.to_lease.empty(); }));
@@ -205,7 +182,7 @@ TEST_F(WorkerTest, ReturnsItsReserveIfATaskMustNotWaitThereAndKeepsTheOrder) {
       [&](const v1::LeasedTask& task) {
         Note(begun, task.task_id());
         EXPECT_TRUE(cluster_.Await([&] { return cluster_.not_begun.size() >= 4; }));
-        return Verdict{};
+        return Verdict::Done();
       },
       nullptr);
   EXPECT_TRUE(worker.Wait().ok());
@@ -218,7 +195,7 @@ TEST_F(WorkerTest, StopReturnsTasksThatAreLeasedAtTheSameTime) {
   node_.answers_too_late = true;
   Put(3);
   Worker worker(
-      client_, {.queue = "q", .prefetch = 4}, [](const v1::LeasedTask&) { return Verdict{}; }, nullptr);
+      client_, {.queue = "q", .prefetch = 4}, [](const v1::LeasedTask&) { return Verdict::Done(); }, nullptr);
   ASSERT_TRUE(cluster_.Await([&] { return cluster_.to_lease.empty(); }));
   worker.Stop();
   EXPECT_TRUE(worker.Wait().ok());
@@ -260,7 +237,7 @@ TEST_F(WorkerTest, KeepsTryingToReturnTasksUntilHurry) {
           begun = true;
           cluster_.changed.notify_all();
           cluster_.changed.wait(lock, [&] { return cluster_.refused_returns >= 20; });
-          return Verdict{};
+          return Verdict::Done();
         },
         nullptr);
     ASSERT_TRUE(cluster_.Await([&] { return begun && cluster_.to_lease.empty(); }));
@@ -289,7 +266,7 @@ TEST_F(WorkerTest, LeasesOnlyWhatItCanStart) {
       [&](const v1::LeasedTask& task) {
         Note(begun, task.task_id());
         EXPECT_TRUE(cluster_.Await([&] { return go_on; }));
-        return Verdict{};
+        return Verdict::Done();
       },
       nullptr);
   ASSERT_TRUE(cluster_.Await([&] { return begun.size() == 2; }));
@@ -305,7 +282,8 @@ TEST_F(WorkerTest, LeasesOnlyWhatItCanStart) {
 
 TEST_F(WorkerTest, StopEndsALongPollAtOnce) {
   Worker worker(
-      client_, {.queue = "q", .wait = absl::Seconds(30)}, [](const v1::LeasedTask&) { return Verdict{}; }, nullptr);
+      client_, {.queue = "q", .wait = absl::Seconds(30)}, [](const v1::LeasedTask&) { return Verdict::Done(); },
+      nullptr);
   ASSERT_TRUE(cluster_.Await([&] { return !cluster_.request_ids.empty(); }));
   const auto began = std::chrono::steady_clock::now();
   worker.Stop();
@@ -324,7 +302,7 @@ TEST_F(WorkerTest, RunsHandlersInParallel) {
         cluster_.changed.notify_all();
         cluster_.changed.wait_for(lock, std::chrono::seconds(10), [&] { return most == 4; });
         --running;
-        return Verdict{};
+        return Verdict::Done();
       },
       nullptr);
   EXPECT_TRUE(worker.Wait().ok());
@@ -335,7 +313,7 @@ TEST_F(WorkerTest, RunsHandlersInParallel) {
 TEST_F(WorkerTest, ReturnsTheErrorThatEndedIt) {
   node_.dequeue_errors = {{grpc::StatusCode::INVALID_ARGUMENT, "queue: no such name"}};
   Worker worker(
-      client_, {.queue = "Q!"}, [](const v1::LeasedTask&) { return Verdict{}; }, nullptr);
+      client_, {.queue = "Q!"}, [](const v1::LeasedTask&) { return Verdict::Done(); }, nullptr);
   EXPECT_EQ(worker.Wait().code(), absl::StatusCode::kInvalidArgument);
 }
 

@@ -252,7 +252,7 @@ TEST(Config, AddressesAreReadAndWritten) {
 }
 
 TEST(Values, DurationsRatesAndSwitchesAreReadAsTyped) {
-  for (const char* text : {"1h30m", "1h 30min", " 90 minutes\r", "1.5H", "1 hour, 30 mins", "PT1H30M", "1d-22h30m"}) {
+  for (const char* text : {"1h30m", "1h 30min", " 90 minutes\r", "1.5H", "1 hour, 30 mins"}) {
     EXPECT_EQ(ParseDuration(text).value(), absl::Minutes(90)) << text;
   }
   EXPECT_EQ(ParseDuration("1w 1.5d").value(), absl::Hours(204));
@@ -260,7 +260,8 @@ TEST(Values, DurationsRatesAndSwitchesAreReadAsTyped) {
                                     {"1h30", "unit"},
                                     {"1,5h", "comma"},
                                     {"1M", "months"},
-                                    {"P1M", "months"},
+                                    {"PT5M", "not a duration"},
+                                    {"1d-1h", "not a duration"},
                                     {"", "not a duration"},
                                     {"1..5d", "not a duration"}}) {
     EXPECT_THAT(std::string(ParseDuration(text).status().message()), HasSubstr(cause)) << text;
