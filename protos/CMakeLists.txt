@@ -16,17 +16,13 @@ function(fila_generate OUT_SOURCES)
       set(made ${GENERATED}/${stem}.pb.cc ${GENERATED}/${stem}.pb.h)
       set(how --cpp_out=${GENERATED})
     endif()
-    # The first release listed Tasks where there are ListedTasks now, so C++ code can use one as the other.
     set(amend)
-    if(proto STREQUAL "fila/v1/admin.proto" AND NOT ARG_GRPC)
-      set(amend COMMAND sed -i -f ${CMAKE_CURRENT_SOURCE_DIR}/listed_task.sed ${GENERATED}/${stem}.pb.h)
-    endif()
     # Our messages compile as one unit per folder, which needs other names for the two tables that every file has. Other
     # versions of protoc have other tables. Third parties' messages stay apart, because a user's program may have them too.
     if(NOT ARG_GRPC AND Protobuf_VERSION MATCHES "^3\\.21\\." AND proto MATCHES "^fila/([a-z0-9]+)/")
       set_source_files_properties(${GENERATED}/${stem}.pb.cc PROPERTIES UNITY_GROUP ${CMAKE_MATCH_1})
       string(MAKE_C_IDENTIFIER ${stem} suffix)
-      list(APPEND amend COMMAND sed -i -E "s/ (schemas|file_default_instances)(\\[]|,)/ \\1_${suffix}\\2/g" ${GENERATED}/${stem}.pb.cc)
+      set(amend COMMAND sed -i -E "s/ (schemas|file_default_instances)(\\[]|,)/ \\1_${suffix}\\2/g" ${GENERATED}/${stem}.pb.cc)
     endif()
     add_custom_command(
       OUTPUT ${made}

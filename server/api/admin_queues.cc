@@ -40,9 +40,7 @@ grpc::Status Answer(const std::string& queue, const storage::v1::CommandResult& 
     case storage::v1::QUEUE_STATUS_NOT_EMPTY:
       return ToGrpcStatus(QueueNotEmpty(queue));
     default:
-      // The leader may hear of the last upgrade a moment after this node.
-      return ToGrpcStatus(std::is_same_v<Response, v1::UpdateGroupResponse> ? VersionUnknown(kGroupSettings)
-                                                                            : Unreadable());
+      return ToGrpcStatus(Unreadable());
   }
 }
 

@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/proto/proto_time.h"
 #include "server/api/admin_history.h"
-#include "server/api/admin_listing.h"
 #include "server/api/entry.h"
 #include "server/api/read_call.h"
 #include "server/requests/admin_validation.h"
@@ -110,16 +109,14 @@ grpc::Status ReadTask(const ApiEnv& env, const std::string& queue, const v1::Get
 // The token for the next page; empty on the last one.
 std::string TokenOf(uint64_t next) { return next == 0 ? "" : absl::StrCat(next); }
 
-grpc::Status ReadTasks(const ApiEnv& env, const storage::v1::TaskQuery& query, ListingShape shape,
-                       grpc::ByteBuffer* bytes) {
+grpc::Status ReadTasks(const ApiEnv& env, const storage::v1::TaskQuery& query, v1::ListTasksResponse* response) {
   absl::StatusOr<storage::v1::TaskPage> page = env.backend->reads().ListTasks(query);
   if (!page.ok()) return ReadError(page.status(), query.queue());
   const WaitContext waiting = WaitContextOf(env, query.queue(), *page);
-  v1::ListTasksResponse response;
   constexpr size_t kFrameBytes = 64;  // more than a task's frame, or than the fields beside the tasks
   size_t answer_bytes = kFrameBytes;
   for (storage::v1::TaskDetails& details : *page->mutable_tasks()) {
-    v1::ListedTask* listed = response.add_tasks();
+    v1::ListedTask* listed = response->add_tasks();
     FillTask(query.queue(), details, page->cluster_time_us(), listed->mutable_task());
     *listed->mutable_task()->mutable_waits_for() = WaitReasonsOf(details, waiting);
     if (query.payload_bytes_max() != 0) {
@@ -128,15 +125,13 @@ grpc::Status ReadTasks(const ApiEnv& env, const storage::v1::TaskQuery& query, L
     }
     if (query.with_content()) MoveContent(&details, listed);
     answer_bytes += listed->ByteSizeLong() + kFrameBytes;
-    if (shape == ListingShape::kOldNames) answer_bytes += listed->task().ByteSizeLong();
-    if (answer_bytes <= kAnswerBytesMax || response.tasks_size() == 1) continue;
-    response.mutable_tasks()->RemoveLast();
+    if (answer_bytes <= kAnswerBytesMax || response->tasks_size() == 1) continue;
+    response->mutable_tasks()->RemoveLast();
     page->set_next(details.has_kept() ? details.kept().number() : details.place());
     break;
   }
-  response.set_next_page_token(TokenOf(page->next()));
-  response.set_index(page->index());
-  *bytes = SerializeListing(std::move(response), shape);
+  response->set_next_page_token(TokenOf(page->next()));
+  response->set_index(page->index());
   return grpc::Status::OK;
 }
 
@@ -155,9 +150,8 @@ void SetChanged(uint64_t changed, v1::ReleaseTasksResponse* response) { response
 void SetChanged(uint64_t changed, v1::RunTasksResponse* response) { response->set_started(changed); }
 void SetChanged(uint64_t changed, v1::EraseTasksResponse* response) { response->set_erased(changed); }
 
-Refusal PlanErase(const v1::EraseTasksRequest& request, const ApiSettings& settings, storage::v1::TaskQuery* query) {
-  if (Refusal refusal = PlanSelection(request.queue(), request.selection(), query, Among::kHistory)) return refusal;
-  return Require(kHistory, settings);
+Refusal PlanErase(const v1::EraseTasksRequest& request, const ApiSettings&, storage::v1::TaskQuery* query) {
+  return PlanSelection(request.queue(), request.selection(), query, Among::kHistory);
 }
 
 // `kState` is the only one that the call can change; unspecified: any.
@@ -272,23 +266,15 @@ grpc::ServerUnaryReactor* GetTask(const Arrival& arrival, const v1::GetTaskReque
                              });
 }
 
-// ListTasks takes bytes, because its request has two numberings (admin_listing.h).
-struct ListingPlan {
-  v1::ListTasksRequest request;
-  ListingShape shape = ListingShape::kCurrent;
-  storage::v1::TaskQuery query;
-};
-
-Refusal PlanListing(const grpc::ByteBuffer& bytes, const ApiSettings&, ListingPlan* plan) {
-  if (Refusal refusal = ParseListing(bytes, &plan->request, &plan->shape)) return refusal;
-  return PlanListTasks(plan->request, &plan->query);
+Refusal PlanListing(const v1::ListTasksRequest& request, const ApiSettings&, storage::v1::TaskQuery* query) {
+  return PlanListTasks(request, query);
 }
 
-grpc::ServerUnaryReactor* ListTasks(const Arrival& arrival, const grpc::ByteBuffer&, ListingPlan&& plan,
-                                    grpc::ByteBuffer* response) {
+grpc::ServerUnaryReactor* ListTasks(const Arrival& arrival, const v1::ListTasksRequest& request,
+                                    storage::v1::TaskQuery&& query, v1::ListTasksResponse* response) {
   return ReadCall::StartView(
-      arrival, plan.request.consistency(), response,
-      [env = arrival.env, plan, response](std::string*) { return ReadTasks(*env, plan.query, plan.shape, response); });
+      arrival, request.consistency(), response,
+      [env = arrival.env, query, response](std::string*) { return ReadTasks(*env, query, response); });
 }
 
 struct RedrivePlan {

@@ -33,7 +33,6 @@ Refusal CheckKey(const std::string& key, std::string field) {
 
 // A node without a leader is probably cut off from most of those who publish and listen.
 Refusal CheckCanBroadcast(const ApiEnv& env) {
-  if (Refusal refusal = Require(kBroadcasts, env.settings)) return refusal;
   if (env.backend->leader().id == kNoNode) return FromCallEnd(WhyNoLeader(*env.backend));
   return std::nullopt;
 }

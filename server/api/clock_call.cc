@@ -55,7 +55,6 @@ grpc::ServerUnaryReactor* CatchUpClock(const Arrival& arrival, const v1::CatchUp
   if (const auto step = ToDuration(request.max_step()); !step || *step < absl::ZeroDuration()) {
     return Refuse(arrival, BadField("max_step", "MAX_STEP_OUT_OF_RANGE", "must not be negative"));
   }
-  if (const Refusal refusal = Require(kClockChanges, arrival.env->settings)) return Refuse(arrival, *refusal);
   StampMetadata(arrival.context, arrival.env->backend, arrival.lamport, 0);
   auto* call = new ClockCall;
   std::thread([call, arrival, request, response] {

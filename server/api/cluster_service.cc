@@ -79,10 +79,7 @@ void NoteRepeat(storage::v1::ConfigurationStatus status, v1::RemoveMemberRespons
 template <typename Response>
 grpc::ServerUnaryReactor* ChangeMember(const Arrival& arrival, storage::v1::ChangeMember change, Response* response) {
   if (change.node_id() == 0) return Refuse(arrival, BadField("node_id", "NODE_ID_MISSING", "1 or more"));
-  if (const Refusal refusal = CheckLeaderChangesMembers(arrival.env->backend->ClusterStatus())) {
-    return Refuse(arrival, *refusal);
-  }
-  change.set_upgraded(arrival.env->settings.agreed_version() >= kMemberChanges.apply_version);
+  change.set_upgraded(true);
   const auto answer = [change, response](const storage::v1::CommandResult& result) {
     const storage::v1::ConfigurationOutcome& outcome = result.configuration();
     if (const Refusal refusal = RefusalOfChange(change, outcome)) return ToGrpcStatus(*refusal);

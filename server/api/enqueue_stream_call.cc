@@ -331,8 +331,7 @@ void EnqueueStreamCall::Advance() {
 bool EnqueueStreamCall::TakeAnswered() {
   if (slots_.empty() || !slots_.front().answered) return false;
   out_.Clear();
-  takes_several_ = takes_several_ || !Require(kSeveralQueues, gate_.settings());
-  out_.set_takes_several_queues(takes_several_);
+  out_.set_takes_several_queues(true);
   uint64_t tasks = 0;
   while (!slots_.empty() && slots_.front().answered && out_.results_size() < kStreamResultsPerResponse) {
     Slot& slot = slots_.front();

@@ -113,7 +113,6 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
 
   // Used by one write at a time, until the next StartWrite.
   v1::EnqueueStreamResponse out_;
-  bool takes_several_ = false;  // all nodes are known to have kSeveralQueues
 
   std::mutex submitting_;  // keeps the commands in order, and guards the next three; taken before mutex_
   Backend* bundle_node_ = nullptr;

@@ -39,10 +39,6 @@ class IntroduceCall final : public CommandCall {
   grpc::Status Reply(storage::v1::CommandResult&& result) override {
     const storage::v1::ConfigurationStatus status = result.configuration().status();
     response_->set_already_known(status == storage::v1::CONFIGURATION_STATUS_ALREADY_KNOWN);
-    // UPGRADE_NEEDED, or the answer of an older leader, which takes this for the check of an addition.
-    if (status < storage::v1::CONFIGURATION_STATUS_INTRODUCED) {
-      return ToGrpcStatus(VersionUnknown(kIntroductions));
-    }
     const Refusal refusal = RefusalOfChange(change_, result.configuration());
     return refusal ? ToGrpcStatus(*refusal) : grpc::Status::OK;
   }
@@ -61,11 +57,9 @@ grpc::ServerUnaryReactor* IntroduceNode(const Arrival& arrival, const v1::Introd
     return Refuse(arrival, BadField("address", "ADDRESS_INVALID",
                                     absl::StrCat("must be host:port, in at most ", kPeerAddressBytesMax, " bytes")));
   }
-  if (const Refusal refusal = Require(kIntroductions, arrival.env->settings)) return Refuse(arrival, *refusal);
   storage::v1::ChangeMember change;
   change.set_node_id(request.node_id());
   change.set_address(JoinHostPort(address->host, address->port));
-  change.set_validate_only(true);
   if (const std::string why = arrival.env->settings.why_no_peer(address->host); !why.empty()) {
     return Refuse(arrival, NewcomerRefused(change, absl::FailedPreconditionError(why)));
   }

@@ -35,7 +35,7 @@ class ReadCall final : public grpc::ServerUnaryReactor, public OutcomeSink {
                                              Response* response, Read read, std::function<bool()> more = nullptr) {
     auto* call = new ReadCall(arrival, std::move(read), nullptr);
     call->more_ = std::move(more);
-    call->size_ = [response] { return SizeOf(*response); };
+    call->size_ = [response] { return response->ByteSizeLong(); };
     call->drop_ = [response] { *response = Response(); };
     return call->Begin(arrival, consistency);
   }
@@ -56,9 +56,6 @@ class ReadCall final : public grpc::ServerUnaryReactor, public OutcomeSink {
         read_(std::move(read)),
         reply_(std::move(reply)),
         observed_(arrival.lamport) {}
-
-  static size_t SizeOf(const google::protobuf::MessageLite& message) { return message.ByteSizeLong(); }
-  static size_t SizeOf(const grpc::ByteBuffer& bytes) { return bytes.Length(); }
 
   enum Step : uint64_t { kReading, kChanging };
 

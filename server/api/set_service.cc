@@ -21,8 +21,6 @@ grpc::Status AnswerSetChange(const std::string& name, const storage::v1::SetOutc
       return ToGrpcStatus(SetNotFound(name));
     case storage::v1::SET_STATUS_DIFFERENT:
       return ToGrpcStatus(SetDiffers(name));
-    case storage::v1::SET_STATUS_TOO_EARLY:
-      return ToGrpcStatus(VersionUnknown(kSets));
     case storage::v1::SET_STATUS_PARENT_NOT_OPEN:
       return ToGrpcStatus(ParentNotOpen());
     case storage::v1::SET_STATUS_OTHER_PARENT:

@@ -34,9 +34,6 @@ grpc::Status ReadWorkers(ApiEnv* env, const security::Caller& caller, const Work
 
 grpc::ServerUnaryReactor* ListWorkers(const Arrival& arrival, const v1::ListWorkersRequest&, WorkerQuery&& query,
                                       v1::ListWorkersResponse* response) {
-  if (const Refusal refusal = Require(kWorkerLists, arrival.env->settings)) {
-    return Refuse(arrival, *refusal);
-  }
   return ReadCall::StartView(arrival, v1::READ_CONSISTENCY_LOCAL, response,
                              [env = arrival.env, caller = arrival.permit.caller, query = std::move(query),
                               response](std::string*) { return ReadWorkers(env, caller, query, response); });

@@ -16,7 +16,6 @@ constexpr uint32_t kLaterPageTasks = 1000;
 // Between two passes over the ready tasks. After a long pass the pause is longer, because reads hold up the store.
 constexpr auto kPassPause = std::chrono::milliseconds(100);
 constexpr int kPausePerPassTime = 4;
-constexpr size_t kHeldTasksMax = 100;
 
 }  // namespace
 
@@ -30,7 +29,6 @@ void TextDequeue::Start() { Lease(kDequeueWait); }
 void TextDequeue::Cancel() {
   done_ = nullptr;
   api::PacedDequeue::Cancel(std::exchange(leasing_, {}));
-  ReleaseHeld();
 }
 
 // The node can keep the callback longer than the gateway lives, so it must not own the dequeue.
@@ -56,16 +54,10 @@ void TextDequeue::OnOutcome(CallOutcome&& outcome, connections::Share share) {
     if (!lease_.task_ids().empty()) return NextPage();
     return leased.passed_over() ? Search() : Finish(std::move(outcome));
   }
-  if (IsUtf8(leased.tasks(0).payload())) return Finish(std::move(outcome), std::move(share));
-  releases_.push_back(ReleaseCommand(leased));
-  lease_.clear_task_ids();
-  if (releases_.size() < kHeldTasksMax && Elapsed() < kDequeueWait) return Lease(absl::ZeroDuration());
-  outcome.result.mutable_lease()->Clear();
-  Finish(std::move(outcome));
+  Finish(std::move(outcome), std::move(share));
 }
 
 void TextDequeue::Search() {
-  ReleaseHeld();
   if (Elapsed() >= kDequeueWait) {
     CallOutcome nothing;
     nothing.result.mutable_lease();
@@ -118,13 +110,7 @@ void TextDequeue::NextPage() {
 }
 
 void TextDequeue::Finish(CallOutcome&& outcome, connections::Share share) {
-  ReleaseHeld();
   std::exchange(done_, nullptr)(std::move(outcome), std::move(share));
-}
-
-void TextDequeue::ReleaseHeld() {
-  for (std::string& release : std::exchange(releases_, {}))
-    env_.backend->Release(std::move(release), env_.release_limit);
 }
 
 }  // namespace fila::gateway

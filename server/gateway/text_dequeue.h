@@ -3,9 +3,6 @@
 // It first asks for the queue's next task, if that is text. If it is not, it reads the ready tasks in this node's
 // state, page by page, and asks for the text tasks by name. The others are never leased.
 //
-// Before apply version 5, a cluster leases its next task whatever it is. The dequeue then holds binary tasks while it
-// asks for more, and releases them at its end, so their attempts don't count.
-//
 // Use it on the gateway's thread.
 #ifndef FILA_SERVER_GATEWAY_TEXT_DEQUEUE_H_
 #define FILA_SERVER_GATEWAY_TEXT_DEQUEUE_H_
@@ -59,7 +56,6 @@ class TextDequeue : public std::enable_shared_from_this<TextDequeue> {
   void OnPage(const Page& page);
   void NextPage();
   void Finish(CallOutcome&& outcome, connections::Share share = nullptr);
-  void ReleaseHeld();
 
   const Env env_;
   const Clock::time_point started_ = Clock::now();
@@ -70,7 +66,6 @@ class TextDequeue : public std::enable_shared_from_this<TextDequeue> {
   boost::asio::steady_timer pause_;
   uint64_t from_ = 0;  // where the next page begins
   Clock::time_point pass_started_;
-  std::vector<std::string> releases_;  // one command per binary task that is held
 };
 
 }  // namespace fila::gateway

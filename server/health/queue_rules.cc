@@ -36,7 +36,7 @@ absl::Duration StillFor(const QueueFacts& queue) {
   return std::min(queue.now - queue.activity.moved_at, queue.watched);
 }
 
-// During an upgrade, this is an estimate.
+// Until the retries in an older release's data are counted, this is an estimate.
 uint64_t RetriesOf(const QueueFacts& queue) {
   if (queue.stats.retrying.has_value()) return *queue.stats.retrying;
   const Activity& seen = queue.activity;

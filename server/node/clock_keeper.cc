@@ -118,7 +118,7 @@ void ClockKeeper::Look() {
   if (!lag_us) return;
   if (!ClocksDiffer(*lag_us, recorded_us)) {
     confirmed_us_ = cluster_us;
-  } else if (node_->leader().is_self && published_->agreed_version() >= kClockChanges.apply_version) {
+  } else if (node_->leader().is_self) {
     Record(*dates, *lag_us);
   }
 }

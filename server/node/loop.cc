@@ -43,7 +43,6 @@ Loop::Loop(replica::Options options, replica::Recovered recovered, Inbox* inbox,
            metrics::Instruments* instruments)
     : inbox_(inbox),
       published_(published),
-      resized_(recovered.log.metadata.resized),
       replica_(std::move(options), std::move(recovered)),
       down_times_(ReadClocks().wall),
       recorder_(events),
@@ -178,9 +177,6 @@ void Loop::Answer(Ticket ticket, CallOutcome outcome) {
 }
 
 void Loop::Perform() {
-  for (const PositionedRecord& appended : round_.append) {
-    if (const auto* write = std::get_if<WriteMetadata>(&appended.record)) resized_ = write->metadata.resized;
-  }
   if (!round_.append.empty()) outputs_.journal->Append(std::exchange(round_.append, {}));
   if (const std::optional<Incarnation> incarnation = std::exchange(round_.incarnation, std::nullopt)) {
     LOG(WARNING) << "old_copy_wiped reason=\"the data directory is an older copy, so this node has forgotten what it "

@@ -65,8 +65,6 @@ class Loop {
   std::optional<LogIndex> SeenConfiguration() const;
   // Both clocks now or, while no leader's clock is known, as this node last remembered them.
   ClockPair Clocks() const;
-  // Metadata::resized. It is set before any message of the same round is sent. Any thread; never blocks.
-  bool resized() const { return resized_.load(); }
 
   // Any thread; never blocks.
   bool caught_up() const { return caught_up_.load(); }
@@ -96,7 +94,6 @@ class Loop {
 
   Inbox* const inbox_;
   Published* const published_;
-  std::atomic<bool> resized_;
   LoopOutputs outputs_;
 
   mutable std::mutex replica_mutex_;  // held during each round's steps, and to read the replica

@@ -325,6 +325,7 @@ void Node::OnApplied(replica::Applied applied, uint64_t bytes) {
   NoteRestoreState();
   NoteUpgrade();
   if (applied.hints.clock_changed) clocks_.LoadDates();
+  applied.kept_version = store_->kept_version();
   replica::Event event = std::move(applied);
   if (bytes > kRoundHereBytesMax || !loop_.TryHere(&event)) inbox_.PushOwn(std::move(event));
 }

@@ -149,7 +149,6 @@ class Node final : public api::Backend, public transport::PeerEvents {
   bool IsVoter(NodeId id, Incarnation disk) const override { return published_.IsVoter({id, disk}); }
   std::string ClusterId() const override;
   std::vector<NodeId> Voters() const override { return published_.voters(); }
-  bool Resized() const override { return loop_.resized(); }
 
  private:
   Ticket SubmitOwn(CommandClass command_class, std::string command, absl::Duration remaining, api::Done done);

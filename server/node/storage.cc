@@ -188,6 +188,7 @@ absl::Status OpenStore(const States& states, const StorageOptions& node, Storage
   if (absl::Status synced = store::SyncCopy(path); !synced.ok()) return synced;
   storage->store = *std::move(store);
   storage->recovered.applied = storage->store->applied();
+  storage->recovered.kept_version = storage->store->kept_version();
   storage->recovered.configuration = storage->store->configuration();
   return absl::OkStatus();
 }

@@ -2,15 +2,14 @@
 // reach the same state. So each batch names the newest version that all members know (rule 17).
 //
 // If you add a rule that depends on the version:
-// - Batches that name an older version must keep the old behaviour.
-// - The version can fall again. A leader that was restarted names the oldest one until it has heard from every member.
-//   But from kApplyVersionKept on, it never falls below one that a batch has named.
+// - Batches that name an older version must keep the old behaviour, for good: stored journals have such batches.
+// - The version can fall again. A leader that was restarted names kApplyVersionOldest until it has heard from every
+//   member. But from kApplyVersionKept on, it never falls below one that a batch has named.
 #ifndef FILA_SERVER_QUEUE_APPLY_VERSION_H_
 #define FILA_SERVER_QUEUE_APPLY_VERSION_H_
 
 #include <cstdint>
-
-#include "server/common/features.h"
+#include <string_view>
 
 namespace fila::queue {
 
@@ -53,17 +52,17 @@ inline constexpr uint32_t kApplyVersionOfLargeSweeps = 4;
 inline constexpr uint32_t kApplyVersionOfOwnLeaseFloor = 4;
 inline constexpr uint32_t kApplyVersionOfKeptReleases = 4;
 inline constexpr uint32_t kApplyVersionOfTextLeases = 5;
-inline constexpr uint32_t kApplyVersionOfTimeLimits = kTimeLimits.apply_version;
+inline constexpr uint32_t kApplyVersionOfTimeLimits = 5;
 inline constexpr uint32_t kApplyVersionOfSuspects = 5;
 inline constexpr uint32_t kApplyVersionOfVariedDelays = 5;
 inline constexpr uint32_t kApplyVersionOfResultProblems = 5;
 inline constexpr uint32_t kApplyVersionOfShiftedRestores = 5;
 inline constexpr uint32_t kApplyVersionOfBoundedPayloads = 5;
-inline constexpr uint32_t kApplyVersionOfSets = kSets.apply_version;
-inline constexpr uint32_t kApplyVersionOfSkippedTicks = kSkippedTicks.apply_version;
+inline constexpr uint32_t kApplyVersionOfSets = 5;
+inline constexpr uint32_t kApplyVersionOfSkippedTicks = 5;
 inline constexpr uint32_t kApplyVersionOfProgress = 5;
 inline constexpr uint32_t kApplyVersionOfAddedCounts = 5;
-inline constexpr uint32_t kApplyVersionOfGroupLimits = kGroupLimits.apply_version;
+inline constexpr uint32_t kApplyVersionOfGroupLimits = 5;
 inline constexpr uint32_t kApplyVersionOfCopiedStates = 5;
 inline constexpr uint32_t kApplyVersionOfBudgets = 6;
 inline constexpr uint32_t kApplyVersionOfSweepTurns = 6;
@@ -74,13 +73,12 @@ inline constexpr uint32_t kApplyVersionOfKeptProgress = 6;
 inline constexpr uint32_t kApplyVersionOfReadyTimes = 6;
 inline constexpr uint32_t kApplyVersionOfNotedDrops = 6;
 inline constexpr uint32_t kApplyVersionOfCountedRuns = 6;
-inline constexpr uint32_t kApplyVersionOfTemporaryQueues = kTemporaryQueues.apply_version;
-inline constexpr uint32_t kApplyVersionOfTraces = kTraces.apply_version;
-inline constexpr uint32_t kApplyVersionOfSnoozes = kSnoozes.apply_version;
-inline constexpr uint32_t kApplyVersionOfGroupGates = kGroupRates.apply_version;
-inline constexpr uint32_t kApplyVersionOfReplaceKeys = kReplaceKeys.apply_version;
-inline constexpr uint32_t kApplyVersionOfComposedSets = kNestedSets.apply_version;
-inline constexpr uint32_t kApplyVersionOfMemberChanges = kMemberChanges.apply_version;  // rule 20
+inline constexpr uint32_t kApplyVersionOfTemporaryQueues = 6;
+inline constexpr uint32_t kApplyVersionOfTraces = 6;
+inline constexpr uint32_t kApplyVersionOfSnoozes = 6;
+inline constexpr uint32_t kApplyVersionOfGroupGates = 6;
+inline constexpr uint32_t kApplyVersionOfReplaceKeys = 6;
+inline constexpr uint32_t kApplyVersionOfComposedSets = 6;
 inline constexpr uint32_t kApplyVersionOfRotations = 7;
 inline constexpr uint32_t kApplyVersionOfHarmlessSnoozes = 7;
 inline constexpr uint32_t kApplyVersionOfRefunds = 7;
@@ -88,10 +86,10 @@ inline constexpr uint32_t kApplyVersionOfKeptTurns = 7;
 inline constexpr uint32_t kApplyVersionOfOutrunKeys = 7;
 inline constexpr uint32_t kApplyVersionOfHeldParents = 7;
 inline constexpr uint32_t kApplyVersionOfFreedLanes = 7;
-inline constexpr uint32_t kApplyVersionOfExpiryReviews = kExistingTasks.apply_version;
-inline constexpr uint32_t kApplyVersionOfSeveralQueues = kSeveralQueues.apply_version;
-inline constexpr uint32_t kApplyVersionOfHistory = kHistory.apply_version;
-inline constexpr uint32_t kApplyVersionOfRevocations = kRevocations.apply_version;
+inline constexpr uint32_t kApplyVersionOfExpiryReviews = 7;
+inline constexpr uint32_t kApplyVersionOfSeveralQueues = 7;
+inline constexpr uint32_t kApplyVersionOfHistory = 7;
+inline constexpr uint32_t kApplyVersionOfRevocations = 7;
 inline constexpr uint32_t kApplyVersionOfStackTraces = 7;
 inline constexpr uint32_t kApplyVersionOfShortSweeps = 7;
 inline constexpr uint32_t kApplyVersionOfBackoffs = 8;
@@ -105,15 +103,14 @@ inline constexpr uint32_t kApplyVersionOfLeastDelays = 9;
 inline constexpr uint32_t kApplyVersionOfRetryIndex = 9;
 inline constexpr uint32_t kApplyVersionOfAcceptedOutsiders = 9;
 inline constexpr uint32_t kApplyVersionOfOversizedTasks = 9;
-inline constexpr uint32_t kApplyVersionOfClockChanges = kClockChanges.apply_version;
-inline constexpr uint32_t kApplyVersionOfCheckpoints = kCheckpoints.apply_version;
-static_assert(kGroupSettings.apply_version == kApplyVersionOfGroupGates);
-static_assert(kRedrivenMembers.apply_version == kApplyVersionOfComposedSets);
+inline constexpr uint32_t kApplyVersionOfClockChanges = 9;
+inline constexpr uint32_t kApplyVersionOfCheckpoints = 9;
 // No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.
 inline constexpr uint32_t kApplyVersionKept = 5;
 constexpr uint8_t FormatOfKeptVersion(uint32_t version) { return static_cast<uint8_t>(version + 1); }
-// The oldest version that another member may still have.
-inline constexpr uint32_t kApplyVersionOldest = 1;
+// The last release and its version. A node refuses peers with an older one, so no new batch names one.
+inline constexpr std::string_view kLastRelease = "0.6.0";
+inline constexpr uint32_t kApplyVersionOldest = 9;
 
 }  // namespace fila::queue
 

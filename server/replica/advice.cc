@@ -40,7 +40,7 @@ void WarnOfOpenNodes(const StatusView& view, v1::GetClusterStatusResponse* statu
   if (!view.options.checks_callers) open.push_back(view.options.id);
   bool others_check = view.options.checks_callers;
   for (const auto& [id, peer] : view.peers) {
-    if (!view.links.Reachable(id) || !peer.heartbeat || !peer.heartbeat->has_checks_callers()) continue;
+    if (!view.links.Reachable(id) || !peer.heartbeat) continue;
     others_check = others_check || peer.heartbeat->checks_callers();
     if (!peer.heartbeat->checks_callers()) open.push_back(id);
   }
@@ -180,6 +180,12 @@ void AddWarnings(const StatusView& view, v1::GetClusterStatusResponse* status) {
     status->add_warnings(absl::StrCat("too few nodes can vote, but node ", ToInt(view.recovery_source),
                                       " has all that the others have. If a node has the wrong disk, put its own back. ",
                                       "Otherwise, run `fila cluster recover` to go on with that data"));
+  }
+  if (view.unheard_by_old_leader != kNoNode) {
+    status->add_warnings(absl::StrCat(
+        "node ", ToInt(view.options.id), " holds writes back, because a leader of 0.6.0 can follow older rules while ",
+        "node ", ToInt(view.unheard_by_old_leader), " is away. Start that node, or run `fila cluster transfer --to ",
+        ToInt(view.options.id), "`"));
   }
   if (view.voters.size() % 2 == 0) {
     status->add_warnings(absl::StrCat("the number of voters is even: ", view.voters.size(),

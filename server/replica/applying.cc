@@ -64,6 +64,7 @@ void Replica::Impl::WatchLag() {
 
 void Replica::Impl::On(Applied& event) {
   applied_ = event.state;
+  kept_version_ = event.kept_version;
   to_apply_.OnApplied(applied_.index, now_.monotonic);
   next_due_us_ = EntryNeededAtUs(event, kRelaxedIntervalsToForget * options_.relaxed_interval);
   // Rule 17: the next entry's time finishes the catch-up.

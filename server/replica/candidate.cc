@@ -70,8 +70,7 @@ bool Replica::Impl::LacksCommitted(NodeId id) const {
   if (const auto hash = log_.HashAt(commit_); commit_ > 0 && hash && !promises.MayBe(commit_, *hash, id)) return true;
   const Promiser& promiser = candidacy()->promisers.at(id);
   const Configuration& voters = voters_.committed();
-  if (!promiser.voters_index) return false;
-  if (*promiser.voters_index == voters.index) return !promiser.has_voters;
+  if (promiser.voters_index == voters.index) return !promiser.has_voters;
   return promiser.configuration.index != voters.index || promiser.configuration.epoch != voters.epoch;
 }
 
@@ -125,10 +124,10 @@ void Replica::Impl::NotePromiser(NodeId id, const peer::v1::Promise& promise) {
   promiser.incarnation = incarnation;
   if (promise.page() != 0) return;
   promiser.configuration = FromWire(promise.configuration());
-  promiser.voters_index = promise.has_voters() ? std::optional(promise.voters().index()) : std::nullopt;
+  promiser.voters_index = promise.voters().index();
   promiser.has_voters = promise.configuration().committed() || promiser.configuration.index > promise.voters().index();
   LearnVoters(promise.configuration().committed() ? promiser.configuration : ReadVoters(promise.voters()));
-  const bool known = promise.time_known() && !promise.time_remembered();
+  const bool known = promise.time_known() && !promise.time_remembered();  // 0.6.0 can set both
   promiser.time = {.us = promise.time_us(), .at = now_.monotonic, .known = known};
 }
 
@@ -186,8 +185,7 @@ const Promiser* Replica::Impl::PromiserWithPendingConfig() const {
   const Promiser* found = nullptr;
   for (const auto& [id, promiser] : own.promisers) {
     if (!counts(id) || own.promises.Log(id).accepted < newest) continue;
-    const bool follows =
-        promiser.configuration.index > committed && promiser.voters_index.value_or(committed) == committed;
+    const bool follows = promiser.configuration.index > committed && promiser.voters_index == committed;
     if (follows && (found == nullptr || rank(promiser) > rank(*found))) found = &promiser;
   }
   return found;
@@ -200,7 +198,7 @@ bool Replica::Impl::PromisesSuffice() {
   bool unreadable = false;  // so any disk may be replaced
   if (!own.best) {
     const Promiser* pending = PromiserWithPendingConfig();
-    unreadable = pending != nullptr && pending->voters_index && pending->configuration.members.empty();
+    unreadable = pending != nullptr && pending->configuration.members.empty();
     own.configuration = pending == nullptr || unreadable ? voters_.committed() : pending->configuration;
     own.voters_index = voters_.committed().index;
     own.promises.Resize(voters_.size(), Quorum());

@@ -25,6 +25,7 @@ Replica::Impl::Impl(Options options, Recovered recovered)
   metadata_.promised = std::max(metadata_.promised, accepted_);
   commit_ = std::max({recovered.log.commit, applied_.index, log_.lineage().commit});
   applied_at_start_ = applied_.index;
+  kept_version_ = recovered.kept_version;
   for (const EntryHeader& header : recovered.log.faulty_below) faulty_[header.index] = header;
   for (const RecoveredEntry& entry : recovered.log.entries) {
     if (entry.faulty) faulty_[entry.header.index] = entry.header;

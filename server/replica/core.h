@@ -405,6 +405,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   ClientCalls calls_{&step_, this};
   bool started_ = false;
   std::vector<std::string> reload_problems_;
+  uint32_t kept_version_ = 0;  // as in Applied
   DiskSpace space_;
   std::string formation_problem_;  // as last traced
   uint64_t random_;
@@ -418,7 +419,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   std::optional<uint64_t> decision_position_;  // metadata_.voters count once this is synced
 
   LogIndex commit_ = 0;  // as known in accepted_
-  // The newest committed configuration that has this disk, as peers say. Before version 0.3.0, they say no more.
+  // The newest committed configuration that has this disk, as peers say.
   LogIndex admitted_by_ = 0;
   std::map<LogIndex, EntryHeader> faulty_;
   std::deque<std::pair<uint64_t, LogIndex>> repairs_;  // by position; no longer faulty once synced

@@ -15,7 +15,6 @@
 #include "server/algorithms/prevote.h"
 #include "server/algorithms/two_phase_commit.h"
 #include "server/common/consensus/record.h"
-#include "server/queue/apply_version.h"
 #include "server/replica/calls/protocol.h"
 #include "server/replica/log.h"
 #include "server/replica/onlookers.h"
@@ -42,8 +41,8 @@ struct SentSync {
 
 struct Peer {
   std::optional<peer::v1::Heartbeat> heartbeat;  // the newest; empty for a rival (rule 21)
-  uint32_t apply_version = queue::kApplyVersionOldest;
-  std::string version;  // of its build; empty until it was heard
+  uint32_t apply_version = 0;                    // 0 until it was heard
+  std::string version;                           // of its build; empty until it was heard
   uint32_t feature_level = 0;
   Came came = Came::kDirectly;  // how its last message came, heartbeats not counted
   Epoch last_led;               // the last epoch that its disk led; it has stepped down since
@@ -97,7 +96,7 @@ struct ReportedTime {
 struct Promiser {
   Incarnation incarnation{0};
   Configuration configuration;
-  std::optional<LogIndex> voters_index;  // of the newest one that it knew to be committed; unset before version 0.3.0
+  LogIndex voters_index = 0;  // of the newest one that it knew to be committed
   ReportedTime time;
   bool has_voters = false;  // its log has the CONFIG at voters_index
 };

@@ -108,6 +108,7 @@ struct Applied {
   queue::AppliedState state;
   std::vector<queue::EntryResult> results;
   queue::Hints hints;
+  uint32_t kept_version = 0;  // no later batch follows older rules than this apply version
 };
 
 // Answers a CopyState effect.

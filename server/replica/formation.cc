@@ -20,7 +20,7 @@ std::string Replica::Impl::WhyNoFormation() const {
         "this one joins it. To replace it with the backup, follow \"The majority is lost\" in the manual");
   }
   for (const auto& [id, peer] : peers_) {
-    if (!peer.heartbeat || peer.heartbeat->role() != peer::v1::ROLE_BLANK || peer.heartbeat->listed().empty()) continue;
+    if (!peer.heartbeat || peer.heartbeat->role() != peer::v1::ROLE_BLANK) continue;
     std::vector<NodeId> listed;
     for (const uint32_t other : peer.heartbeat->listed()) listed.push_back(NodeId{other});
     if (listed == options_.members) continue;

@@ -156,8 +156,8 @@ void Replica::Impl::OnHeartbeat(NodeId from, const peer::v1::Heartbeat& heartbea
   }
   if (heartbeat.set_aside() && !(peer.heartbeat && peer.heartbeat->set_aside())) peer.set_aside_at = now_.monotonic;
   peer.heartbeat = heartbeat;
-  peer.apply_version = std::max(heartbeat.apply_version(), queue::kApplyVersionOldest);
-  peer.version = heartbeat.version().empty() ? kUnreportedVersion : heartbeat.version();
+  peer.apply_version = heartbeat.apply_version();
+  peer.version = heartbeat.version();
   peer.feature_level = heartbeat.feature_level();
   if (heartbeat.commit() > 0 && !heartbeat.set_aside()) peer.known_commit = heartbeat.commit();
   links_.Learn(from, heartbeat, beat);

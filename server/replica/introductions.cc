@@ -16,12 +16,6 @@ storage::v1::ConfigurationStatus Replica::Impl::Introduce(const storage::v1::Cha
   if (id == options_.id ? disk != metadata_.incarnation : votes && disk != links_.disk(id)) {
     return storage::v1::CONFIGURATION_STATUS_IN_USE;
   }
-  for (const Member& voter : voters_.committed().members) {
-    if (voter.id == id || voter.id == options_.id) continue;
-    if (!peers_.contains(voter.id) || peers_.at(voter.id).feature_level < kIntroductions.level) {
-      return storage::v1::CONFIGURATION_STATUS_UPGRADE_NEEDED;
-    }
-  }
   if (!Lists(id) && listed_.size() + 1 >= kMembersMax) return storage::v1::CONFIGURATION_STATUS_TOO_MANY;
   const KnownAddress* known = FindAddress(metadata_.addresses, id);
   if (known != nullptr && known->address == change.address() && !IsOverruled(*known, setting_)) {

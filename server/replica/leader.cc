@@ -95,12 +95,12 @@ LogPosition Replica::Impl::Propose(EntryKind kind, std::string body) {
 
 // Rule 17: names the newest rules that all members know. A member that was never heard may only know the oldest.
 std::string Replica::Impl::StartBatch() const {
-  uint32_t version = ListsAllVoters() ? options_.apply_version : queue::kApplyVersionOldest;
+  uint32_t version = ListsAllVoters() ? options_.apply_version : 0;
   for (const auto& [id, peer] : peers_) {
     if (peer.apply_version < version && TakesPart(id)) version = peer.apply_version;
   }
   storage::v1::Batch batch;
-  batch.set_apply_version(version);
+  batch.set_apply_version(std::max(version, options_.oldest_apply_version));
   batch.set_rows_max(options_.limits.batch_rows);
   if (space_.low) batch.set_disk(space_.critical ? storage::v1::DISK_LEVEL_CRITICAL : storage::v1::DISK_LEVEL_LOW);
   batch.set_disk(std::max(batch.disk(), LevelOfMajority()));

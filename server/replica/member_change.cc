@@ -26,12 +26,10 @@ ConfigurationOutcome Blame(ConfigurationStatus status, const std::vector<NodeFac
   return outcome;
 }
 
-bool IsOld(const NodeFacts& node) { return !node.upgraded; }
 bool IsStranger(const NodeFacts& node) { return node.linked && !node.acquainted; }
 bool IsOutOfOrder(const NodeFacts& node) { return !node.linked || !node.counts || !node.keeps_up; }
 
 ConfigurationOutcome JudgeNewVoters(const std::vector<NodeFacts>& voters) {
-  if (std::ranges::any_of(voters, IsOld)) return Blame(storage::v1::CONFIGURATION_STATUS_UPGRADE_NEEDED, voters, IsOld);
   const size_t working = voters.size() - static_cast<size_t>(std::ranges::count_if(voters, IsOutOfOrder));
   if (working >= Majority(voters.size())) return Verdict(storage::v1::CONFIGURATION_STATUS_POSSIBLE);
   return Blame(storage::v1::CONFIGURATION_STATUS_NO_MAJORITY, voters, IsOutOfOrder);
@@ -45,7 +43,6 @@ ConfigurationOutcome JudgeAddition(const std::vector<NodeFacts>& voters, const N
     return Verdict(node.linked && !node.counts ? storage::v1::CONFIGURATION_STATUS_WIPED
                                                : storage::v1::CONFIGURATION_STATUS_ALREADY_MEMBER);
   }
-  if (std::ranges::any_of(voters, IsOld)) return JudgeNewVoters(voters);  // the upgrade comes before all other steps
   if (!node.listed) return Verdict(storage::v1::CONFIGURATION_STATUS_NO_SUCH_NODE);
   if (!node.linked) return Verdict(storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE);
   if (std::ranges::any_of(voters, IsStranger)) {
@@ -62,8 +59,6 @@ ConfigurationOutcome JudgeRemoval(const std::vector<NodeFacts>& voters, const No
   std::erase_if(after, [&node](const NodeFacts& voter) { return voter.id == node.id; });
   if (after.size() == voters.size()) return Verdict(storage::v1::CONFIGURATION_STATUS_NOT_MEMBER);
   if (after.empty()) return Verdict(storage::v1::CONFIGURATION_STATUS_LAST_VOTER);
-  // An old release that is running would store the CONFIG.
-  if (node.linked && IsOld(node)) return Blame(storage::v1::CONFIGURATION_STATUS_UPGRADE_NEEDED, voters, IsOld);
   return JudgeNewVoters(after);
 }
 

@@ -18,7 +18,6 @@ struct NodeFacts {
   bool counts = false;     // its disk is a voter
   bool keeps_up = false;   // it prepares new entries soon, and is not stopping
   bool ready = false;      // it is within handover_lag, and its disk and store are sound
-  bool upgraded = false;   // it is known to have rule 20
   bool acquainted = true;  // it has a direct link to the node to add
   bool set_aside = false;  // its data has another history
 };

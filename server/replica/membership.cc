@@ -104,19 +104,14 @@ bool Replica::Impl::ReachesDirectly(NodeId node, NodeId other) const {
 
 NodeFacts Replica::Impl::FactsOf(NodeId id, const storage::v1::ChangeMember& change) const {
   const NodeId subject{change.node_id()};
-  NodeFacts facts{.id = id,
-                  .listed = Lists(id),
-                  .upgraded = change.upgraded() || metadata_.resized,
-                  .acquainted = ReachesDirectly(id, subject)};
+  NodeFacts facts{.id = id, .listed = Lists(id), .acquainted = ReachesDirectly(id, subject)};
   if (id == options_.id) {
     facts.linked = facts.counts = true;
     facts.keeps_up = !departure_ && !(change.remove() && copier_.state_damaged());
-    facts.upgraded = options_.apply_version >= queue::kApplyVersionOfMemberChanges;
   }
   if (id == options_.id || !facts.listed) return facts;
   const Peer& peer = peers_.at(id);
   facts.set_aside = guard_.HistoryOf(id).differs;
-  if (!peer.version.empty()) facts.upgraded = peer.apply_version >= queue::kApplyVersionOfMemberChanges;
   if (!peer.heartbeat || !Reachable(id) || !links_.monitor().LinkUp(id, now_.monotonic)) return facts;
   const peer::v1::Heartbeat& heartbeat = *peer.heartbeat;
   const Limits& limits = options_.limits;

@@ -104,7 +104,9 @@ struct Options {
   bool preempt = true;
   absl::Duration handover_interval = absl::Seconds(60);  // at most one preemption per interval (rule 16)
 
-  uint32_t apply_version = queue::kApplyVersion;  // the newest rules that it knows; lower in some tests
+  // The newest rules that it knows, and the oldest that a member can have. Both are lower in some tests.
+  uint32_t apply_version = queue::kApplyVersion;
+  uint32_t oldest_apply_version = queue::kApplyVersionOldest;
 
   // Different for each life of a process: identifies that life, and seeds jitter and the numbers of forwarded calls. A
   // node draws it at random; the simulator derives it from its own seed.

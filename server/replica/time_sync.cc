@@ -46,11 +46,8 @@ ReportedTime TimeSync::OwnTime() const {
 
 void TimeSync::AddTime(peer::v1::Promise* promise) const {
   const ReportedTime time = OwnTime();
-  // A nominee of version 0.1.0 remembers nothing, and only prefers a known time to its wall clock.
-  const bool remembered = !time.known && std::abs(OffsetOf(remembered_)) > kClockSlackUs;
   promise->set_time_us(time.us);
-  promise->set_time_known(time.known || remembered);
-  promise->set_time_remembered(remembered);
+  promise->set_time_known(time.known);
 }
 
 // A new leader continues from its own estimate of the old leader's clock. If it has none, it takes the latest estimate

@@ -44,7 +44,7 @@ View Replica::Impl::view() const {
   view.caught_up = lag_.caught_up();
   view.voters = voters_.committed();
   view.cluster_id = metadata_.cluster_id;
-  view.reported_version = ListsAllVoters() ? options_.apply_version : queue::kApplyVersionOldest;
+  view.reported_version = ListsAllVoters() ? options_.apply_version : 0;
   for (const auto& [id, peer] : peers_) {
     if (!TakesPart(id)) continue;
     if (!peer.version.empty() && peer.feature_level < view.oldest.level) {
@@ -52,8 +52,9 @@ View Replica::Impl::view() const {
     }
     // The leader names the version of a batch, and may never have heard a member that is gone.
     const bool known = Leading() || Reachable(id);
-    view.reported_version = std::min(view.reported_version, known ? peer.apply_version : queue::kApplyVersionOldest);
+    view.reported_version = std::min(view.reported_version, known ? peer.apply_version : 0);
   }
+  view.reported_version = std::max(view.reported_version, options_.oldest_apply_version);
   calls_.Describe(&view);
   return view;
 }
@@ -79,13 +80,21 @@ std::vector<Epoch> Replica::Impl::LastEpochs(size_t entries_max) const {
 }
 
 Standing Replica::Impl::standing() const {
-  return {.leader = leader() && !guard_.set_aside() ? std::optional(*leader()) : std::nullopt,
-          .leads = Leading(),
-          .admits = Admitting(),
-          .commit = commit_,
-          .applied = applied_.index,
-          .committed_at = committed_at_,
-          .set_aside = guard_.set_aside()};
+  Standing standing{.leader = leader() && !guard_.set_aside() ? std::optional(*leader()) : std::nullopt,
+                    .leads = Leading(),
+                    .admits = Admitting(),
+                    .commit = commit_,
+                    .applied = applied_.index,
+                    .committed_at = committed_at_,
+                    .set_aside = guard_.set_aside()};
+  static_assert(queue::kLastRelease == "0.6.0", "no later leader needs this check, so delete it with kept_version_");
+  if (kept_version_ >= queue::kApplyVersionOldest || !standing.follows()) return standing;
+  const auto leading = peers_.find(standing.leader->epoch.node);
+  if (leading == peers_.end() || !leading->second.version.starts_with("0.6.")) return standing;
+  for (const auto& [id, peer] : peers_) {
+    if (id != leading->first && TakesPart(id) && !Reachable(id)) standing.unheard_by_old_leader = id;
+  }
+  return standing;
 }
 
 v1::GetClusterStatusResponse Replica::Impl::ClusterStatus(const Now& now) const {
@@ -108,6 +117,7 @@ v1::GetClusterStatusResponse Replica::Impl::ClusterStatus(const Now& now) const 
                           .leader = leader(),
                           .too_few_voters = too_few_voters,
                           .recovery_source = recovery_source,
+                          .unheard_by_old_leader = standing().unheard_by_old_leader,
                           .setting = setting_,
                           .listed = listed_,
                           .links = links_,

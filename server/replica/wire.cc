@@ -85,7 +85,7 @@ Configuration VotersIn(const peer::v1::Heartbeat& heartbeat, const Metadata& met
 
 bool MayList(const peer::v1::Heartbeat& heartbeat, NodeId node) {
   const auto& listed = heartbeat.listed();
-  return listed.empty() || std::find(listed.begin(), listed.end(), ToInt(node)) != listed.end();
+  return std::find(listed.begin(), listed.end(), ToInt(node)) != listed.end();
 }
 
 }  // namespace fila::replica

@@ -113,11 +113,11 @@ Refusal CheckGetTaskStatus(const v1::GetTaskStatusRequest& request, std::string*
   return CheckNamedTask(request, queue);
 }
 
-Refusal PlanRerun(const v1::RerunTaskRequest& request, const ApiSettings& settings, std::string* new_task_id) {
+Refusal PlanRerun(const v1::RerunTaskRequest& request, const ApiSettings&, std::string* new_task_id) {
   if (Refusal refusal = CheckQueueAndTaskId(request)) return refusal;
   *new_task_id = request.new_task_id().empty() ? MakeUuid() : request.new_task_id();
   if (!IsTaskId(*new_task_id)) return BadTaskId("new_task_id");
-  return Require(kHistory, settings);
+  return std::nullopt;
 }
 
 // The copy has no replace key, or an old payload would replace a newer one.
@@ -136,6 +136,11 @@ std::string RerunOf(const std::string& queue, storage::v1::TaskDetails kept, con
 }
 
 Refusal PlanListTasks(const v1::ListTasksRequest& request, storage::v1::TaskQuery* query) {
+  // Ignoring a field would list other tasks than the caller has asked for.
+  if (!v1::ListTasksRequest::GetReflection()->GetUnknownFields(request).empty()) {
+    return BadField("request", "REQUEST_INVALID",
+                    "has a field that this node doesn't know, such as `state`; choose tasks with `filter`");
+  }
   if (Refusal refusal = CheckQueue(request.queue())) return refusal;
   if (Refusal refusal = CopyFilter(request.filter(), "filter", Among::kEither, query)) return refusal;
   if (!request.task_id().empty()) {

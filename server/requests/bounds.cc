@@ -74,7 +74,6 @@ Refusal CheckName(std::string_view text, size_t bytes_max, std::string_view fiel
 Refusal Require(const Feature& feature, const ApiSettings& settings) {
   const OldestMember oldest = settings.oldest_member();
   if (oldest.level < feature.level) return MemberTooOld(feature, oldest.node);
-  if (feature.unheard == Unheard::kAllows) return std::nullopt;
   const Upgrade upgrade = UpgradeTo(feature.apply_version, settings);
   if (upgrade == Upgrade::kComplete) return std::nullopt;
   if (upgrade == Upgrade::kIncomplete) return VersionUnknown(feature);
@@ -112,8 +111,7 @@ Error BadDelay(std::string field) {
   return BadField(std::move(field), "DELAY_OUT_OF_RANGE", "must be from 0 to 366 days (31622400s)");
 }
 
-Refusal CopyTimeLimit(const google::protobuf::Duration& limit, const ApiSettings& settings, std::string_view field,
-                      int64_t* limit_us) {
+Refusal CopyTimeLimit(const google::protobuf::Duration& limit, std::string_view field, int64_t* limit_us) {
   *limit_us = 0;
   if (IsZero(limit)) return std::nullopt;
   const std::optional<absl::Duration> span = ToDuration(limit);
@@ -122,7 +120,7 @@ Refusal CopyTimeLimit(const google::protobuf::Duration& limit, const ApiSettings
                     "must be from 1s to 366 days (31622400s); 0 means that it is not set");
   }
   *limit_us = ToMicrosUp(*span);
-  return Require(kTimeLimits, settings);
+  return std::nullopt;
 }
 
 bool IsRate(double per_second) { return per_second == 0 || (per_second >= kRateMin && per_second <= kRateMax); }

@@ -18,8 +18,8 @@ namespace fila::api {
 
 inline constexpr std::string_view kDefaultQueue = "default";
 
-// Refuses a call that uses `feature` while a member lacks it, or may lack it (Feature::unheard). The refusal is
-// UNAVAILABLE if this node must catch up before it can tell.
+// Refuses a call that uses `feature` while a member lacks it, or before the cluster has agreed on its apply version.
+// The refusal is UNAVAILABLE if this node must catch up before it can tell.
 Refusal Require(const Feature& feature, const ApiSettings& settings);
 
 // Checks the name of a queue. An empty name is allowed, and means kDefaultQueue.
@@ -62,9 +62,8 @@ int64_t ToMicrosUp(absl::Duration duration);
 std::optional<int64_t> ToDelay(const google::protobuf::Duration& duration);
 Error BadDelay(std::string field);
 
-// Converts a time limit to microseconds; 0 means none. Refuses others while a member does not know time limits.
-Refusal CopyTimeLimit(const google::protobuf::Duration& limit, const ApiSettings& settings, std::string_view field,
-                      int64_t* limit_us);
+// Converts a time limit to microseconds; 0 means none.
+Refusal CopyTimeLimit(const google::protobuf::Duration& limit, std::string_view field, int64_t* limit_us);
 
 // Whether this is a number of tasks per second, or 0 for no limit.
 bool IsRate(double per_second);

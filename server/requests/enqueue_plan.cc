@@ -85,7 +85,7 @@ Refusal CopyOrder(const v1::NewTask& task, TaskPlace place, storage::v1::TaskToA
   return std::nullopt;
 }
 
-Refusal CopyTrace(const v1::NewTask& task, TaskPlace place, const ApiSettings& settings, storage::v1::TaskToAdd* out) {
+Refusal CopyTrace(const v1::NewTask& task, TaskPlace place, storage::v1::TaskToAdd* out) {
   if (task.traceparent().empty()) {
     if (task.tracestate().empty()) return std::nullopt;
     return BadField(place.Field("tracestate"), "TRACESTATE_INVALID", "needs a traceparent");
@@ -102,14 +102,10 @@ Refusal CopyTrace(const v1::NewTask& task, TaskPlace place, const ApiSettings& s
   }
   out->set_traceparent(task.traceparent());
   out->set_tracestate(*std::move(state));
-  Refusal refusal = Require(kTraces, settings);
-  // By this, clients know that the task would be accepted without its context.
-  if (refusal) refusal->metadata.emplace_back("feature", "traces");
-  return refusal;
+  return std::nullopt;
 }
 
-Refusal CopyReplaceKey(const v1::NewTask& task, TaskPlace place, const ApiSettings& settings,
-                       storage::v1::TaskToAdd* out) {
+Refusal CopyReplaceKey(const v1::NewTask& task, TaskPlace place, storage::v1::TaskToAdd* out) {
   if (task.replace_key().empty()) {
     if (IsZero(task.max_delay())) return std::nullopt;
     return BadField(place.Field("max_delay"), "MAX_DELAY_WITHOUT_REPLACE_KEY", "needs a replace_key");
@@ -124,7 +120,7 @@ Refusal CopyReplaceKey(const v1::NewTask& task, TaskPlace place, const ApiSettin
   if (!max_delay_us) return BadDelay(place.Field("max_delay"));
   out->set_replace_key(task.replace_key());
   out->set_max_delay_us(*max_delay_us);
-  return Require(kReplaceKeys, settings);
+  return std::nullopt;
 }
 
 Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& settings, absl::Time now,
@@ -141,21 +137,17 @@ Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& se
   if (task.has_deliver_at()) now += settings.own_clock_behind();
   if (Refusal refusal = CopySchedule(task, place, now, out)) return refusal;
   if (Refusal refusal = CopyOrder(task, place, out)) return refusal;
-  if (task.priority() > 0 || !task.group().empty()) {
-    if (Refusal refusal = Require(kPrioritiesAndGroups, settings)) return refusal;
-  }
   if (task.has_time_limit()) {
     int64_t limit_us = 0;
-    if (Refusal r = CopyTimeLimit(task.time_limit(), settings, place.Field("time_limit"), &limit_us)) return r;
+    if (Refusal r = CopyTimeLimit(task.time_limit(), place.Field("time_limit"), &limit_us)) return r;
     out->set_time_limit_us(limit_us);
   }
   if (!task.set().empty()) {
     if (Refusal refusal = CheckSetName(task.set(), place.Field("set"))) return refusal;
-    if (Refusal refusal = Require(kSets, settings)) return refusal;
     out->set_set(task.set());
   }
-  if (Refusal refusal = CopyReplaceKey(task, place, settings, out)) return refusal;
-  if (Refusal refusal = CopyTrace(task, place, settings, out)) return refusal;
+  if (Refusal refusal = CopyReplaceKey(task, place, out)) return refusal;
+  if (Refusal refusal = CopyTrace(task, place, out)) return refusal;
   if (task.task_id().empty()) {
     MakeUuid(out->mutable_task_id());
   } else {
@@ -296,11 +288,7 @@ Refusal PlanTasks(const Request& request, const ApiSettings& settings, absl::Tim
   }
   if (Refusal refusal = CheckRequestBytes(bytes, settings)) return refusal;
   const bool several = plan->check_own_queue != nullptr;
-  if (Refusal refusal = several ? Require(kSeveralQueues, settings) : CheckQueue(request.queue())) {
-    // By this, clients know that one batch for each queue would be accepted.
-    if (several) refusal->metadata.emplace_back("feature", "several_queues");
-    return refusal;
-  }
+  if (Refusal refusal = several ? std::nullopt : CheckQueue(request.queue())) return refusal;
   if (Refusal refusal = CheckTaskCount(request.tasks_size())) return refusal;
   thread_local CommandScratch scratch;
   storage::v1::Command* made = scratch.Clean();
@@ -326,10 +314,7 @@ Refusal FillEnqueue(const v1::EnqueueRequest& request, const ApiSettings& settin
                     storage::v1::EnqueueCommand* command) {
   if (Refusal refusal = CheckQueue(request.queue())) return refusal;
   if (!request.has_task()) return BadField("task", "TASK_MISSING", "is missing");
-  if (request.temporary_queue()) {
-    if (Refusal refusal = Require(kTemporaryQueues, settings)) return refusal;
-    command->set_temporary(true);
-  }
+  if (request.temporary_queue()) command->set_temporary(true);
   FillCommand(request.queue(), settings, command);
   return CopyTask(request.task(), {}, settings, now, command->add_tasks());
 }

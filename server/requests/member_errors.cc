@@ -45,8 +45,8 @@ constexpr ChangeAdvice kChangeAdvice[] = {
      "Node {id} leads, and no other voter is ready to take over; nothing was done. Retry when `fila status` shows that "
      "one has caught up."},
     {storage::v1::CONFIGURATION_STATUS_UPGRADE_NEEDED, "UPGRADE_NEEDED",
-     "Adding and removing nodes needs version {version}, which {nodes} {are} not known to have; nothing was done. "
-     "Upgrade and start {them}, then retry. If only one such node is left, you can also stop it and remove it."},
+     "The leader has version 0.6.0, and has not heard from every voter; nothing was done. Start them all, or upgrade "
+     "the leader, then retry."},
     {storage::v1::CONFIGURATION_STATUS_LATE_COPY, "MEMBERS_CHANGED",
      "Node {id} was added, removed or replaced since this call was first made; nothing was done. Look at `fila "
      "status`, "
@@ -63,8 +63,7 @@ constexpr ChangeAdvice kChangeAdvice[] = {
      "A recovery needs all voters, but {nodes} {are} missing; nothing was done. Start {them} without --restore. If a "
      "disk is lost, use an empty data directory."},
     {storage::v1::CONFIGURATION_STATUS_HISTORIES_DIFFER, "CANNOT_RECOVER",
-     "A recovery could lose what only {nodes} may have; nothing was done. See `fila status` for what to do, and "
-     "upgrade any node that is older than 0.5.0."},
+     "A recovery could lose what only {nodes} may have; nothing was done. See `fila status` for what to do."},
     {storage::v1::CONFIGURATION_STATUS_NO_LOG, "CANNOT_RECOVER",
      "No voter has a log to go on with; nothing was done. Restore your last backup."},
 };
@@ -74,7 +73,6 @@ Error Explain(const ChangeAdvice& advice, const storage::v1::ChangeMember& chang
   const bool one = outcome.nodes_size() == 1;
   const std::string id = absl::StrCat(change.node_id());
   const std::string nodes = absl::StrCat(one ? "node " : "nodes ", absl::StrJoin(outcome.nodes(), ", "));
-  const std::string version(kMemberChanges.since);
   Error error{.code = advice.code,
               .reason = advice.reason,
               .message = absl::StrReplaceAll(advice.text, {{"{id}", id},
@@ -83,27 +81,13 @@ Error Explain(const ChangeAdvice& advice, const storage::v1::ChangeMember& chang
                                                            {"{them}", one ? "it" : "them"},
                                                            {"{Changing}", change.remove() ? "Removing" : "Adding"},
                                                            {"{most}", absl::StrCat(kMembersMax)},
-                                                           {"{version}", version},
                                                            {"{Compare}", kCompareSides}}),
               .metadata = {{"node_id", id}}};
   if (!outcome.nodes().empty()) error.metadata.emplace_back("nodes", absl::StrJoin(outcome.nodes(), ","));
-  if (advice.status == storage::v1::CONFIGURATION_STATUS_UPGRADE_NEEDED) {
-    error.metadata.emplace_back("version", version);
-  }
   return error;
 }
 
 }  // namespace
-
-Refusal CheckLeaderChangesMembers(const v1::GetClusterStatusResponse& cluster) {
-  for (const v1::Member& member : cluster.members()) {
-    // Just after its start, a node can follow a leader that does not count as reachable yet.
-    const bool runs = member.reachable() || member.node_id() == cluster.leader_id();
-    if (!runs || member.version().empty() || member.feature_level() >= kMemberChanges.level) continue;
-    return MemberTooOld(kMemberChanges, NodeId{member.node_id()});
-  }
-  return std::nullopt;
-}
 
 Refusal RefusalOfChange(const storage::v1::ChangeMember& change, const storage::v1::ConfigurationOutcome& outcome) {
   switch (outcome.status()) {

@@ -11,10 +11,6 @@
 
 namespace fila::api {
 
-// The leader checks the other nodes' versions. But if it is too old itself, it would never answer. This refuses
-// while any old voter runs, because that one may lead by the time that the call is forwarded.
-Refusal CheckLeaderChangesMembers(const v1::GetClusterStatusResponse& cluster);
-
 // Empty if the leader has made the change, could make it, or found nothing to do. The metadata has `node_id`, and
 // `nodes` if others caused the refusal.
 Refusal RefusalOfChange(const storage::v1::ChangeMember& change, const storage::v1::ConfigurationOutcome& outcome);

@@ -42,12 +42,11 @@ struct Setting {
   int stored_number = 0;
   void (&fill)(const Stored& from, Public* to);  // without reflection, because a list fills 1,000 queues
   SettingRange range;
-  const Feature* feature = nullptr;                 // every value but 0 needs it
   uint64_t (*reset)(const ApiSettings&) = nullptr;  // the value of an absent setting, if that is not 0
   bool zero_is_absent = false;                      // only for a duration
   uint64_t stored_as_zero = 0;                      // the value that a stored 0 stands for
   // Checks and stores a setting that is not plain.
-  Refusal (*copy)(const Public& from, const ApiSettings& settings, Stored* to) = nullptr;
+  Refusal (*copy)(const Public& from, Stored* to) = nullptr;
 };
 
 Error BadQueueLease(std::string field) {
@@ -72,7 +71,7 @@ Error BadKeepDone(std::string field) {
                   "must be from 1s to 366 days (31622400s); 0 means no history");
 }
 
-Refusal CopyExpiredTasks(const Public& from, const ApiSettings&, Stored* to) {
+Refusal CopyExpiredTasks(const Public& from, Stored* to) {
   if (!v1::ExpiredTasks_IsValid(from.expired_tasks())) {
     return BadField("settings.expired_tasks", "EXPIRED_TASKS_INVALID",
                     "must be EXPIRED_TASKS_DEAD (1) or EXPIRED_TASKS_DROP (2)");
@@ -85,19 +84,18 @@ void FillExpiredTasks(const Stored& from, Public* to) {
   to->set_expired_tasks(from.drop_expired() ? v1::EXPIRED_TASKS_DROP : v1::EXPIRED_TASKS_DEAD);
 }
 
-Refusal CopyRate(const Public& from, const ApiSettings& settings, Stored* to) {
+Refusal CopyRate(const Public& from, Stored* to) {
   storage::v1::GroupSettings rate;
-  if (Refusal refusal = PlanRate(from.rate(), "settings.rate", settings, &rate)) return refusal;
+  if (Refusal refusal = PlanRate(from.rate(), "settings.rate", &rate)) return refusal;
   to->set_deliveries_per_1000s(rate.deliveries_per_1000s());
   to->set_burst(rate.burst());
   if (rate.has_rate_detail()) *to->mutable_rate_detail() = rate.rate_detail();
   return std::nullopt;
 }
 
-Refusal CopyGroupRate(const Public& from, const ApiSettings& settings, Stored* to) {
+Refusal CopyGroupRate(const Public& from, Stored* to) {
   storage::v1::GroupSettings each;
-  if (Refusal refusal = PlanGroupRate(from.rate_per_group(), "settings.rate_per_group", settings, &each))
-    return refusal;
+  if (Refusal refusal = PlanRate(from.rate_per_group(), "settings.rate_per_group", &each)) return refusal;
   to->set_group_deliveries_per_1000s(each.deliveries_per_1000s());
   to->set_group_burst(each.burst());
   if (each.has_rate_detail()) *to->mutable_group_rate_detail() = each.rate_detail();
@@ -105,9 +103,9 @@ Refusal CopyGroupRate(const Public& from, const ApiSettings& settings, Stored* t
 }
 
 // It has the rules of a task's own limit.
-Refusal CopyQueueTimeLimit(const Public& from, const ApiSettings& settings, Stored* to) {
+Refusal CopyQueueTimeLimit(const Public& from, Stored* to) {
   int64_t us = 0;
-  if (Refusal refusal = CopyTimeLimit(from.time_limit(), settings, "settings.time_limit", &us)) return refusal;
+  if (Refusal refusal = CopyTimeLimit(from.time_limit(), "settings.time_limit", &us)) return refusal;
   to->set_time_limit_us(us);
   return std::nullopt;
 }
@@ -182,26 +180,21 @@ constexpr Setting kSettings[] = {
     {.public_number = Public::kTimeLimitFieldNumber,
      .stored_number = Stored::kTimeLimitUsFieldNumber,
      .fill = FillDuration<&Stored::time_limit_us, &Public::mutable_time_limit>,
-     .feature = &kTimeLimits,
      .copy = CopyQueueTimeLimit},
     {.public_number = Public::kMaxLeasedPerGroupFieldNumber,
      .stored_number = Stored::kMaxLeasedPerGroupFieldNumber,
-     .fill = FillNumber<&Stored::max_leased_per_group, &Public::set_max_leased_per_group>,
-     .feature = &kGroupLimits},
+     .fill = FillNumber<&Stored::max_leased_per_group, &Public::set_max_leased_per_group>},
     {.public_number = Public::kRatePerGroupFieldNumber,
      .stored_number = Stored::kGroupDeliveriesPer1000SFieldNumber,
      .fill = FillRatePerGroup,
-     .feature = &kGroupRates,
      .copy = CopyGroupRate},
     {.public_number = Public::kKeepDoneFieldNumber,
      .stored_number = Stored::kKeepDoneUsFieldNumber,
      .fill = FillDuration<&Stored::keep_done_us, &Public::mutable_keep_done>,
-     .range = {.shortest = absl::Seconds(1), .longest = kTtlMax, .error = BadKeepDone},
-     .feature = &kHistory},
+     .range = {.shortest = absl::Seconds(1), .longest = kTtlMax, .error = BadKeepDone}},
     {.public_number = Public::kKeepDoneBytesFieldNumber,
      .stored_number = Stored::kKeepDoneBytesFieldNumber,
      .fill = FillHistoryBytes,
-     .feature = &kHistory,
      .stored_as_zero = kHistoryBytesDefault},
 };
 
@@ -224,30 +217,11 @@ std::optional<uint64_t> PlainValueOf(const Setting& setting, const Public& from)
 
 // Checks the value, or takes the default if it is absent.
 Refusal CopySetting(const Setting& setting, const Public& from, const ApiSettings& settings, Stored* to) {
-  if (setting.copy != nullptr) return setting.copy(from, settings, to);
+  if (setting.copy != nullptr) return setting.copy(from, to);
   std::optional<uint64_t> value = PlainValueOf(setting, from);
   if (!value) return setting.range.error("settings." + setting.name());
   if (setting.reset != nullptr && !IsGiven(setting, from)) value = setting.reset(settings);
   SetNumberField(to, setting.stored_field(), *value == setting.stored_as_zero ? 0 : *value);
-  return std::nullopt;
-}
-
-// A member that lacks the setting's feature would store even a 0, which the others leave out. So the command has a 0
-// only where it can undo another value: in an update, after the upgrade.
-Refusal AddSetting(const Setting& setting, const Public& from, const ApiSettings& settings,
-                   storage::v1::ConfigureQueueCommand* command) {
-  Stored* const all = command->mutable_settings();  // an update is not empty just because its 0 is left out
-  Stored one;
-  if (Refusal refusal = CopySetting(setting, from, settings, &one)) return refusal;
-  if (setting.feature != nullptr) {
-    const bool zero = NumberField(one, setting.stored_field()) == 0;
-    if (zero && command->create()) return std::nullopt;
-    if (Refusal refusal = Require(*setting.feature, settings)) {
-      const bool may_be_upgraded = refusal->code == grpc::StatusCode::UNAVAILABLE;
-      return !zero || may_be_upgraded ? refusal : std::nullopt;
-    }
-  }
-  all->MergeFrom(one);
   return std::nullopt;
 }
 
@@ -298,7 +272,8 @@ Refusal PlanQueueChange(const v1::CreateQueueRequest& request, const ApiSettings
   storage::v1::ConfigureQueueCommand* configure = made.mutable_configure_queue();
   configure->set_create(true);
   for (const Setting& setting : kSettings) {
-    if (Refusal refusal = AddSetting(setting, request.settings(), settings, configure)) return refusal;
+    if (Refusal refusal = CopySetting(setting, request.settings(), settings, configure->mutable_settings()))
+      return refusal;
   }
   configure->set_queue(request.queue());
   configure->set_call(static_cast<uint32_t>(RandomNumber()));
@@ -319,7 +294,8 @@ Refusal PlanQueueChange(const v1::UpdateQueueRequest& request, const ApiSettings
     const bool chosen =
         paths.empty() ? IsGiven(setting, request.settings()) : std::ranges::count(paths, setting.name()) > 0;
     if (!chosen) continue;
-    if (Refusal refusal = AddSetting(setting, request.settings(), settings, configure)) return refusal;
+    if (Refusal refusal = CopySetting(setting, request.settings(), settings, configure->mutable_settings()))
+      return refusal;
   }
   if (!configure->has_settings()) {
     return BadField("settings", "SETTINGS_EMPTY", absl::StrCat("must have at least one of ", SettingNames()));
@@ -328,7 +304,6 @@ Refusal PlanQueueChange(const v1::UpdateQueueRequest& request, const ApiSettings
     if (!configure->settings().has_default_ttl_us() && !configure->settings().has_dead_retention_us()) {
       return BadField("apply_to_existing", "NOTHING_TO_APPLY", "needs default_ttl or dead_letter_retention");
     }
-    if (Refusal refusal = Require(kExistingTasks, settings)) return refusal;
     configure->set_apply_to_existing(true);
   }
   configure->set_queue(QueueOrDefault(request.queue()));
@@ -350,7 +325,7 @@ Refusal PlanQueueChange(const v1::ResumeQueueRequest& request, const ApiSettings
   return std::nullopt;
 }
 
-Refusal PlanQueueChange(const v1::UpdateGroupRequest& request, const ApiSettings& settings, std::string* command) {
+Refusal PlanQueueChange(const v1::UpdateGroupRequest& request, const ApiSettings&, std::string* command) {
   if (Refusal refusal = CheckQueue(request.queue())) return refusal;
   if (request.group().empty()) return BadField("group", "GROUP_INVALID", "must not be empty");
   if (Refusal refusal = CheckName(request.group(), kGroupBytesMax, "group", "GROUP_INVALID")) return refusal;
@@ -360,7 +335,7 @@ Refusal PlanQueueChange(const v1::UpdateGroupRequest& request, const ApiSettings
   const v1::GroupSettings& from = request.settings();
   storage::v1::GroupSettings* to = configure->mutable_settings();
   if (configure->change_rate() && from.has_rate()) {
-    if (Refusal refusal = PlanGroupRate(from.rate(), "settings.rate", settings, to)) return refusal;
+    if (Refusal refusal = PlanRate(from.rate(), "settings.rate", to)) return refusal;
   }
   if (configure->change_limit() && from.has_max_leased()) to->set_max_leased(from.max_leased());
   to->set_paused(configure->change_pause() && from.paused());
@@ -368,7 +343,7 @@ Refusal PlanQueueChange(const v1::UpdateGroupRequest& request, const ApiSettings
   configure->set_group(request.group());
   configure->set_request_id(MakeUuid());
   *command = made.SerializeAsString();
-  return Require(kGroupSettings, settings);
+  return std::nullopt;
 }
 
 Refusal PlanQueueChange(const v1::PurgeQueueRequest& request, storage::v1::Command* command) {

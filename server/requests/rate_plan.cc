@@ -15,8 +15,7 @@ constexpr double kSlowestPerSecond = 3.7e-7;
 
 // The deliveries are rounded as in every release, and the period makes up for that. So a rate that needs no rounding is
 // stored as it always was.
-Refusal PlanRate(const v1::Rate& rate, const std::string& field, const ApiSettings& settings,
-                 storage::v1::GroupSettings* to) {
+Refusal PlanRate(const v1::Rate& rate, const std::string& field, storage::v1::GroupSettings* to) {
   const bool slow = rate.per_second() >= kSlowestPerSecond && rate.per_second() < 1 && !IsRate(rate.per_second());
   if (!slow && !IsRate(rate.per_second())) {
     return BadField(field + ".per_second", "RATE_OUT_OF_RANGE",
@@ -25,6 +24,12 @@ Refusal PlanRate(const v1::Rate& rate, const std::string& field, const ApiSettin
   if (rate.burst() > kBurstMax) {
     return BadField(field + ".burst", "BURST_OUT_OF_RANGE",
                     "must be 1-1,000,000; 0 means as many as in a tenth of a second");
+  }
+  // A burst alone would silently remove the limit.
+  if (rate.burst() != 0 && rate.per_second() == 0) {
+    return BadField(
+        field + ".burst", "BURST_WITHOUT_RATE",
+        "needs a rate above 0, because the two are replaced together; to remove the limit, leave out the burst");
   }
   const auto deliveries = static_cast<uint32_t>(slow ? 1 : std::llround(rate.per_second() * 1000));
   to->set_deliveries_per_1000s(deliveries);
@@ -36,22 +41,8 @@ Refusal PlanRate(const v1::Rate& rate, const std::string& field, const ApiSettin
   if (period_us != kRatePeriodUs) detail.set_period_us(std::min(period_us, kRatePeriodMaxUs));
   detail.set_catch_up(rate.burst() == 0);
   if (detail.ByteSizeLong() == 0) return std::nullopt;
-  if (Refusal refusal = Require(kExactRates, settings)) {
-    // Scripts must go on working during the upgrade, so they get what the older release would store.
-    const bool may_be_upgraded = refusal->code == grpc::StatusCode::UNAVAILABLE;
-    return slow || (may_be_upgraded && detail.period_us() != 0) ? refusal : std::nullopt;
-  }
   *to->mutable_rate_detail() = detail;
   return std::nullopt;
-}
-
-// A burst alone would silently remove the limit. For a queue's own rate, releases have accepted that.
-Refusal PlanGroupRate(const v1::Rate& rate, const std::string& field, const ApiSettings& settings,
-                      storage::v1::GroupSettings* to) {
-  if (rate.burst() != 0 && rate.per_second() == 0) {
-    return BadField(field + ".burst", "BURST_WITHOUT_RATE", "needs per_second, because a rate is replaced as a whole");
-  }
-  return PlanRate(rate, field, settings, to);
 }
 
 void FillRate(const DeliveryRate& rate, v1::Rate* to) {

@@ -11,12 +11,8 @@
 
 namespace fila::api {
 
-// Checks the rate of a queue, and sets the rate's fields in `to`. `field` names it in errors.
-Refusal PlanRate(const v1::Rate& rate, const std::string& field, const ApiSettings& settings,
-                 storage::v1::GroupSettings* to);
-// The same for the rate of one group, or of each.
-Refusal PlanGroupRate(const v1::Rate& rate, const std::string& field, const ApiSettings& settings,
-                      storage::v1::GroupSettings* to);
+// Checks the rate of a queue or a group, and sets the rate's fields in `to`. `field` names it in errors.
+Refusal PlanRate(const v1::Rate& rate, const std::string& field, storage::v1::GroupSettings* to);
 
 void FillRate(const DeliveryRate& rate, v1::Rate* to);
 

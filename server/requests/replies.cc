@@ -140,12 +140,10 @@ void FillDequeue(const std::string& queue, storage::v1::LeaseOutcome&& outcome, 
     to->set_snoozes(from.snoozes());
     if (!from.checkpoint().empty()) to->set_checkpoint(std::move(*from.mutable_checkpoint()));
     if (!from.group().empty()) to->set_group(std::move(*from.mutable_group()));
-    if (from.has_priority()) to->set_priority(from.priority());
+    to->set_priority(from.priority());
     to->set_no_reserve(from.no_reserve());
     to->set_last_attempt(from.last_attempt());
-    if (from.lease_duration_us() != 0) {
-      *to->mutable_lease_duration() = ToProto(absl::Microseconds(from.lease_duration_us()));
-    }
+    *to->mutable_lease_duration() = ToProto(absl::Microseconds(from.lease_duration_us()));
     to->set_lease_token(from.token());
     *to->mutable_lease_deadline() = ToProto(absl::FromUnixMicros(from.deadline_us()));
     *to->mutable_enqueue_time() = ToProto(absl::FromUnixMicros(from.enqueued_us()));

@@ -22,13 +22,12 @@ Error BadRevokeKey(std::string field) {
 
 }  // namespace
 
-Refusal PlanRevoke(const v1::RevokeRequest& request, const ApiSettings& settings, std::string* command) {
+Refusal PlanRevoke(const v1::RevokeRequest& request, const ApiSettings&, std::string* command) {
   if (Refusal refusal = CheckScopeName(request.scope())) return refusal;
   if (Refusal refusal = CheckKeyCount(request.keys_size(), "keys")) return refusal;
   for (int i = 0; i < request.keys_size(); ++i) {
     if (!IsTaskId(request.keys(i))) return BadRevokeKey(absl::StrCat("keys[", i, "]"));
   }
-  if (Refusal refusal = Require(kRevocations, settings)) return refusal;
   storage::v1::Command made;
   made.mutable_revoke()->set_scope(request.scope());
   *made.mutable_revoke()->mutable_keys() = request.keys();

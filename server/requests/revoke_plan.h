@@ -13,7 +13,6 @@ namespace fila::api {
 
 Refusal PlanRevoke(const v1::RevokeRequest& request, const ApiSettings& settings, std::string* command);
 
-// Works during an upgrade too: until all nodes have revokes, no task is revoked.
 Refusal PlanRevokedCheck(const v1::CheckRevokedRequest& request, const ApiSettings& settings,
                          storage::v1::RevocationQuery* query);
 

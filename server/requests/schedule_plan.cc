@@ -17,8 +17,7 @@ namespace {
 
 constexpr absl::Duration kIntervalMax = absl::Hours(366 * 24);
 
-Refusal CopyTimes(const v1::Schedule& from, const ApiSettings& settings, absl::Time now, storage::v1::Schedule* to,
-                  int64_t* next_us) {
+Refusal CopyTimes(const v1::Schedule& from, absl::Time now, storage::v1::Schedule* to, int64_t* next_us) {
   if (from.cron().empty() && IsZero(from.every())) {
     return BadField("schedule.when", "WHEN_MISSING", "must be \"cron\" or \"every\"");
   }
@@ -33,9 +32,6 @@ Refusal CopyTimes(const v1::Schedule& from, const ApiSettings& settings, absl::T
   } else {
     const absl::StatusOr<schedules::Cron> cron = schedules::Cron::Parse(from.cron());
     if (!cron.ok()) return BadField("schedule.cron", "CRON_INVALID", std::string(cron.status().message()));
-    if (cron->has_letters()) {
-      if (Refusal refusal = Require(kCronLetters, settings)) return refusal;
-    }
     to->set_cron(from.cron());
     if (!from.time_zone().empty()) {
       const absl::StatusOr<absl::TimeZone> zone = ParseTimeZone(from.time_zone());
@@ -55,13 +51,12 @@ Refusal CopyTimes(const v1::Schedule& from, const ApiSettings& settings, absl::T
   return std::nullopt;
 }
 
-Refusal CopyOverlap(const v1::Schedule& from, const ApiSettings& settings, storage::v1::Schedule* to) {
+Refusal CopyOverlap(const v1::Schedule& from, storage::v1::Schedule* to) {
   if (!v1::Overlap_IsValid(from.overlap())) {
     return BadField("schedule.overlap", "OVERLAP_INVALID", "must be OVERLAP_ALLOW (1) or OVERLAP_SKIP (2)");
   }
-  if (from.overlap() != v1::OVERLAP_SKIP) return std::nullopt;
-  to->set_skip_overlap(true);
-  return Require(kSkippedTicks, settings);
+  if (from.overlap() == v1::OVERLAP_SKIP) to->set_skip_overlap(true);
+  return std::nullopt;
 }
 
 std::string ProblemOf(const storage::v1::ScheduleState& state) {
@@ -96,11 +91,11 @@ Refusal PlanSchedule(const v1::CreateScheduleRequest& request, const ApiSettings
   }
   storage::v1::Schedule* to = command->mutable_create();
   int64_t next_us = 0;
-  if (Refusal refusal = CopyTimes(from, settings, now, to, &next_us)) return refusal;
+  if (Refusal refusal = CopyTimes(from, now, to, &next_us)) return refusal;
   if (Refusal refusal = FillLaterEnqueue(from.queue(), from.task(), settings, now, to->mutable_enqueue())) {
     return InField("schedule", *std::move(refusal));
   }
-  if (Refusal refusal = CopyOverlap(from, settings, to)) return refusal;
+  if (Refusal refusal = CopyOverlap(from, to)) return refusal;
   const bool unset = from.missed() == v1::MISSED_TICKS_UNSPECIFIED;
   to->set_missed(unset ? storage::v1::MISSED_TICKS_LATEST : static_cast<storage::v1::MissedTicks>(from.missed()));
   to->set_late_us(absl::ToInt64Microseconds(kTickLate));

@@ -36,9 +36,7 @@ Refusal PlanOpenSet(const v1::OpenSetRequest& request, const ApiSettings& settin
   change->mutable_open()->set_count_redriven(request.count_redriven());
   change->set_name(request.name());
   change->set_request_id(MakeUuid());
-  if (!request.task().set().empty()) return Require(kNestedSets, settings);
-  if (request.count_redriven()) return Require(kRedrivenMembers, settings);
-  return Require(kSets, settings);
+  return std::nullopt;
 }
 
 void FillSet(const storage::v1::SetState& from, v1::TaskSet* to) {

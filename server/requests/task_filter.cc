@@ -56,7 +56,7 @@ Refusal CopyStates(const v1::TaskFilter& filter, Among among, storage::v1::TaskQ
   return std::nullopt;
 }
 
-// Call this last. Without the state, the same request would choose other tasks on an older node.
+// Call this last.
 Refusal CopyCause(const v1::TaskFilter& filter, storage::v1::TaskQuery* query) {
   const auto marks = std::ranges::count(filter.states(), v1::TASK_STATE_DEAD_OF_CAUSE);
   if (filter.cause().empty() && marks == 0) return std::nullopt;

@@ -39,7 +39,6 @@ void CopyResult(const v1::LeaseRef& from, storage::v1::Lease* to) {
   }
 }
 
-// Not refused during an upgrade, when the cluster ignores it: the worker would lose its extension or nack, too.
 void CopyProgress(const v1::Progress& from, storage::v1::Progress* to) {
   to->set_done(from.done());
   to->set_total(from.total());
@@ -47,7 +46,7 @@ void CopyProgress(const v1::Progress& from, storage::v1::Progress* to) {
 }
 
 // A cut checkpoint would make the next delivery go on in the wrong place.
-Refusal CopyCheckpoint(const v1::LeaseRef& from, int position, const ApiSettings& settings, storage::v1::Lease* to) {
+Refusal CopyCheckpoint(const v1::LeaseRef& from, int position, storage::v1::Lease* to) {
   const std::string& checkpoint = from.checkpoint();
   if (checkpoint.size() > kCheckpointBytesMax) {
     return BadField(absl::StrCat("leases[", position, "].checkpoint"), "CHECKPOINT_TOO_LARGE",
@@ -55,7 +54,7 @@ Refusal CopyCheckpoint(const v1::LeaseRef& from, int position, const ApiSettings
   }
   to->set_checkpoint(checkpoint);
   to->set_checkpoint_number(from.checkpoint_number());
-  return Require(kCheckpoints, settings);
+  return std::nullopt;
 }
 
 Refusal CheckLeaseCount(int count) {
@@ -88,7 +87,7 @@ Refusal CopyLeaseUpdate(const Request& request, const ApiSettings& settings, Bad
       CopyProgress(from.progress(), to->mutable_progress());
     }
     if (!std::is_same_v<Request, v1::AckRequest> && from.has_checkpoint()) {
-      if (Refusal refusal = CopyCheckpoint(from, i, settings, to)) return refusal;
+      if (Refusal refusal = CopyCheckpoint(from, i, to)) return refusal;
     }
     if (std::is_same_v<Request, v1::AckRequest>) {
       CopyResult(from, to);
@@ -155,11 +154,10 @@ Refusal FillUpdate(const v1::NackRequest& request, const ApiSettings& settings, 
   made->mutable_nack()->set_backoff(request.backoff());
   made->mutable_nack()->set_reject(request.reject());
   made->mutable_nack()->set_reason(std::string(CutText(request.reason(), kReasonBytesMax)));
-  // Not refused during an upgrade, like a progress.
   if (!request.snooze()) made->mutable_nack()->set_stack_trace(CutMiddle(request.stack_trace(), kStackTraceBytesMax));
   made->mutable_nack()->set_snooze(request.snooze());
   made->mutable_nack()->set_whole_group(request.whole_group());
-  return request.snooze() ? Require(kSnoozes, settings) : std::nullopt;
+  return std::nullopt;
 }
 
 Refusal FillUpdate(const v1::ExtendLeaseRequest& request, const ApiSettings& settings, BadLeases bad,

@@ -97,13 +97,10 @@ void AppendJson(const JsonValue& value, std::string* out) {
 }  // namespace
 
 absl::StatusOr<JsonValue> ParseJson(absl::string_view text, JsonLimits limits) {
-  if (absl::StartsWith(text, "\xff\xfe") || absl::StartsWith(text, "\xfe\xff")) {
-    return absl::InvalidArgumentError("begins with the byte order mark of UTF-16; send it as UTF-8");
-  }
   // The parser would take a zero byte for the end of the text.
-  const size_t zero = text.find('\0');
-  if (zero < 2) return absl::InvalidArgumentError("looks like UTF-16; send it as UTF-8");
-  if (zero != absl::string_view::npos) return absl::InvalidArgumentError(NoJsonAt(zero + 1));
+  if (const size_t zero = text.find('\0'); zero != absl::string_view::npos) {
+    return absl::InvalidArgumentError(absl::StrCat(NoJsonAt(zero + 1), ", which is zero, as in UTF-16 and UTF-32"));
+  }
   JsonBuilder builder(limits);
   nlohmann::json::sax_parse(text.begin(), text.end(), &builder);
   return builder.Take();

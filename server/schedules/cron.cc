@@ -141,7 +141,6 @@ absl::StatusOr<Cron> Cron::Parse(std::string_view text) {
   }
   Cron cron;
   for (const size_t day : {kDayField, kWeekdayField}) {
-    if (parts[day].find_first_of("?l") != std::string::npos) cron.has_letters_ = true;
     if (parts[day] == "?") parts[day] = "*";
   }
   uint64_t* const fields[] = {&cron.fields_.minutes, &cron.fields_.hours, &cron.fields_.days, &cron.fields_.months,

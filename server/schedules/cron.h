@@ -29,9 +29,6 @@ class Cron {
   // time matches once: one that is skipped at the moment of the jump, and one that comes twice only the first time.
   absl::Time Next(absl::Time after, absl::TimeZone zone) const;
 
-  // Whether it has "?" or "L", which need kCronLetters.
-  bool has_letters() const { return has_letters_; }
-
  private:
   // Bit n: the field matches n. Bits from 32 on in `days` and `weekdays` count from the end of the month.
   struct Fields {
@@ -50,7 +47,6 @@ class Cron {
   bool every_hour_ = false;
   bool any_day_ = false;  // of the month
   bool any_weekday_ = false;
-  bool has_letters_ = false;
 };
 
 }  // namespace fila::schedules

@@ -5,6 +5,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/base/version.h"
 #include "server/queue/apply_version.h"
 
 namespace fila::transport {
@@ -80,23 +81,10 @@ std::optional<std::string> CheckEnds(const LocalIdentity& local, NodeId expected
 }  // namespace
 
 std::optional<std::string> CheckCluster(const LocalIdentity& local, const LocalCluster& cluster, const Hello& hello) {
-  const std::vector<uint32_t> ours = MemberInts(local, cluster);
-  std::vector<uint32_t> theirs(hello.members().begin(), hello.members().end());
-  std::sort(theirs.begin(), theirs.end());
-  // Releases before 0.3.0 send no `listed`, and take all nodes in their list for voters.
-  if (hello.listed().empty() && ours != theirs) {
-    return absl::StrCat("node ", hello.node_id(), " is configured with members ", Join(theirs), ", node ",
-                        ToInt(local.self), " has ", Join(ours),
-                        ": before version 0.3.0 they must be the same, so upgrade node ", hello.node_id(),
-                        " or correct the peers");
-  }
   if (!cluster.id.empty() && !hello.cluster_id().empty() && cluster.id != hello.cluster_id()) {
     return absl::StrCat("node ", hello.node_id(), " belongs to cluster ", Escaped(hello.cluster_id()), ", node ",
                         ToInt(local.self), " to cluster ", Escaped(cluster.id),
                         ": one of them has the data directory or the peers of another cluster");
-  }
-  if (hello.listed().empty() && cluster.resized) {
-    return absl::StrCat("nodes were added or removed, which needs version 0.3.0: upgrade node ", hello.node_id());
   }
   return std::nullopt;
 }
@@ -131,9 +119,11 @@ std::optional<std::string> CheckHello(const LocalIdentity& local, const LocalClu
   return why;
 }
 
-std::string TooOld(NodeId self, NodeId peer) {
-  return absl::StrCat("the release of node ", ToInt(peer), " is too old to work with node ", ToInt(self),
-                      ": stop all nodes, upgrade them, and start them again");
+std::optional<std::string> CheckRelease(const Hello& hello) {
+  if (hello.apply_version() >= queue::kApplyVersionOldest) return std::nullopt;
+  const std::string last(queue::kLastRelease);
+  return absl::StrCat("node ", hello.node_id(), " is older than ", last, ", and can't work with version ", Version(),
+                      ": first bring all nodes to ", last, ", or stop all nodes, upgrade them, and start them again");
 }
 
 }  // namespace fila::transport

@@ -15,8 +15,6 @@ namespace fila::transport {
 // The peer protocol's format that this program uses. Released nodes refuse a higher one, so raising it rules out a
 // rolling upgrade.
 inline constexpr uint32_t kPeerFormatVersion = 1;
-// The oldest apply version that a peer can have. The first release, which has 2, follows other rules for the log.
-inline constexpr uint32_t kPeerApplyVersionMin = 4;
 // Limits a refusal, because it travels in a trailer and goes into logs.
 inline constexpr size_t kRefusalBytesMax = 400;
 
@@ -37,7 +35,6 @@ struct LocalIdentity {
 struct LocalCluster {
   std::string id;
   std::vector<NodeId> voters = {};  // sorted
-  bool resized = false;             // as in PeerEvents
 };
 
 // The first message to `target`.
@@ -53,8 +50,8 @@ std::optional<std::string> CheckHello(const LocalIdentity& local, const LocalClu
 std::optional<std::string> CheckCluster(const LocalIdentity& local, const LocalCluster& cluster,
                                         const peer::v1::Hello& hello);
 
-// The refusal for a peer below kPeerApplyVersionMin.
-std::string TooOld(NodeId self, NodeId peer);
+// Returns nothing unless the sender is older than the last release, and otherwise says how to upgrade.
+std::optional<std::string> CheckRelease(const peer::v1::Hello& hello);
 
 }  // namespace fila::transport
 

@@ -20,7 +20,7 @@ constexpr auto kInquiryTimeout = std::chrono::seconds(3);
 // Two questions this close together come from the same twin.
 constexpr auto kTwinMemory = std::chrono::seconds(10);
 
-// Part of the protocol, so never reword it: nodes of version 0.4.0 send this text, and look for it.
+// Part of the protocol, so never reword it: other nodes look for this text.
 constexpr char kHasNoPeers[] = "this node has no peers";
 
 PeerAnswer AnswerIn(const peer::v1::Hello& hello) {
@@ -108,9 +108,7 @@ void Inquiries::AskPeer(const PeerAddress& peer, const std::string& target, cons
         {
           const std::lock_guard noting(mutex_);
           listed_[id] = asked;
-          // Releases before 0.4.0 lack the call, and their process is 0.
-          if (status.ok() || status.error_code() == grpc::StatusCode::UNIMPLEMENTED)
-            listed_[id].process = response.hello().process();
+          if (status.ok()) listed_[id].process = response.hello().process();
         }
         PeerAnswer answer{.peer = id, .silent = true};
         if (status.ok() && NodeId{response.hello().node_id()} == id) answer = AnswerIn(response.hello());
@@ -143,8 +141,7 @@ void Inquiries::NoteNoAddress(const PeerAddress& peer) {
 }
 
 grpc::Status Inquiries::CheckDialer(const peer::v1::Hello& hello) {
-  // Releases before 0.4.0 can't be asked.
-  if (!host_->cluster().id.empty() || hello.cluster_id().empty() || hello.process() == 0) return grpc::Status::OK;
+  if (!host_->cluster().id.empty() || hello.cluster_id().empty()) return grpc::Status::OK;
   const NodeId id{hello.node_id()};
   std::unique_lock lock(mutex_);
   const Listed listed = listed_[id];
@@ -185,7 +182,7 @@ absl::StatusOr<Incarnation> Inquiries::JudgeNewcomer(const grpc::Status& status,
       return absl::FailedPreconditionError(
           absl::StrCat("its `peers` lack node ", ToInt(host_->self()), ". List all nodes there, and restart it"));
     case grpc::StatusCode::UNIMPLEMENTED:
-      return absl::FailedPreconditionError("no node of version 0.4.0 or later answers there. Check the address");
+      return absl::FailedPreconditionError("no current version of Fila answers there. Check the address");
     case grpc::StatusCode::FAILED_PRECONDITION:
     case grpc::StatusCode::UNAUTHENTICATED:
       return absl::FailedPreconditionError(TextOfPeer(status.error_message()));
@@ -195,6 +192,7 @@ absl::StatusOr<Incarnation> Inquiries::JudgeNewcomer(const grpc::Status& status,
   const peer::v1::Hello& hello = response.hello();
   const NodeId id{hello.node_id()};
   const LocalIdentity local = host_->identity();
+  if (const auto why = CheckRelease(hello)) return absl::FailedPreconditionError(*why);
   if (CheckCluster(local, host_->cluster(), hello)) {
     return absl::FailedPreconditionError(
         absl::StrCat("it belongs to another cluster. Stop it, ", kSaveThenEmpty, ", and start it again. ", kPutBack));

@@ -132,9 +132,7 @@ class GrpcMesh final : public Mesh, private StreamHost, private peer::v1::PeerSe
 
   NodeId self() const override { return options_.self; }
   LocalIdentity identity() const override;
-  LocalCluster cluster() const override {
-    return {.id = events_->ClusterId(), .voters = events_->Voters(), .resized = events_->Resized()};
-  }
+  LocalCluster cluster() const override { return {.id = events_->ClusterId(), .voters = events_->Voters()}; }
   std::shared_ptr<PeerLink> LinkTo(NodeId peer) override;
   std::optional<std::string> CheckCertificate(NodeId peer, const Certificate& certificate,
                                               StreamSide side) const override;

@@ -41,8 +41,6 @@ class PeerEvents {
   virtual std::string ClusterId() const = 0;
   // The ids of the voters, sorted. Empty while the node is blank.
   virtual std::vector<NodeId> Voters() const { return {}; }
-  // Whether the log may add or remove a voter, which releases before 0.3.0 would misread.
-  virtual bool Resized() const { return false; }
 };
 
 }  // namespace fila::transport

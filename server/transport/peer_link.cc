@@ -58,7 +58,6 @@ bool PeerLink::Open(const std::shared_ptr<PeerStream>& stream, const peer::v1::H
     std::lock_guard lock(mutex_);
     current_ = stream;
     hello_ = hello;
-    too_old_.reset();
   }
   if (old) {
     old->Cut();
@@ -75,13 +74,10 @@ void PeerLink::Cut() {
   if (stream != nullptr) stream->Cut();
 }
 
-// Releases before 0.4.0 don't name their process, so only another disk shows it.
 std::optional<peer::v1::Hello> PeerLink::RivalOf(const peer::v1::Hello& hello,
                                                  std::chrono::steady_clock::time_point since) const {
   const std::lock_guard lock(mutex_);
-  const bool same =
-      hello.process() == hello_.process() && (hello.process() != 0 || hello.incarnation() == hello_.incarnation());
-  if (current_ == nullptr || same || heard_at_.load() < since) return std::nullopt;
+  if (current_ == nullptr || hello.process() == hello_.process() || heard_at_.load() < since) return std::nullopt;
   return hello_;
 }
 
@@ -110,16 +106,9 @@ void PeerLink::ReportRefusedConnection() {
   if (!muted_ && !current_) events_->OnPeerRefusedConnection(peer_);
 }
 
-void PeerLink::ReportTooOld(Incarnation disk, const std::string& advice) {
+void PeerLink::ReportTooOld(const std::string& advice) {
   const std::lock_guard events_lock(events_mutex_);
   if (!muted_) events_->OnPeerTooOld(peer_, advice);
-  const std::lock_guard lock(mutex_);
-  too_old_ = disk;
-}
-
-bool PeerLink::WasTooOld(Incarnation disk) const {
-  const std::lock_guard lock(mutex_);
-  return too_old_ == disk;
 }
 
 void PeerLink::Mute() {

@@ -47,9 +47,8 @@ class PeerLink {
   void Close(const PeerStream& stream);
   // Reports that an attempt to connect was refused, unless a stream is open by now.
   void ReportRefusedConnection();
-  // Reports that the peer's release is too old, and remembers its disk until a stream opens.
-  void ReportTooOld(Incarnation disk, const std::string& advice);
-  bool WasTooOld(Incarnation disk) const;
+  // Reports that the peer's release is too old.
+  void ReportTooOld(const std::string& advice);
   // Stops all reports.
   void Mute();
 
@@ -68,7 +67,6 @@ class PeerLink {
   mutable std::mutex mutex_;
   MeshStats stats_;
   peer::v1::Hello hello_;  // of the last stream
-  std::optional<Incarnation> too_old_;
 };
 
 }  // namespace fila::transport

@@ -63,6 +63,10 @@ void PeerStream::Greet(const Envelope& first) {
   StreamHost& host = *options_.host;
   auto why = CheckHello(host.identity(), host.cluster(), options_.dialed, first);
   if (!why) why = CheckCertificate(NodeId{first.hello().node_id()});
+  if (!why) {
+    why = CheckRelease(first.hello());
+    if (why) host.LinkTo(NodeId{first.source()})->ReportTooOld(*why);
+  }
   if (!why && options_.side == StreamSide::kAcceptor && host.TwinOf(first.hello())) {
     why = absl::StrCat("node ", ToInt(host.self()), " already talks to another node with id ", first.source(),
                        ": each node needs its own id");
@@ -78,13 +82,8 @@ void PeerStream::Greet(const Envelope& first) {
   peer_ = NodeId{first.source()};
   peer_incarnation_ = Incarnation{first.incarnation()};
   peer_hello_ = first.hello();
-  peer_has_fixed_members_ = first.hello().listed().empty();
   link_ = host.LinkTo(peer_);
-  peer_apply_version_ = first.hello().apply_version();
-  const bool known = peer_apply_version_ != 0;
-  // An old dialer logs a refusal only if it comes this early, so it gets one from its second attempt on.
-  if (known ? peer_apply_version_ < kPeerApplyVersionMin : link_->WasTooOld(peer_incarnation_)) return RefuseAsTooOld();
-  if (options_.side == StreamSide::kAcceptor || !known) return Advance(Phase::kConfirming);
+  if (options_.side == StreamSide::kAcceptor) return Advance(Phase::kConfirming);
   Advance(Phase::kOpen);
   if (!ReportOpen()) StopReading(grpc::Status::CANCELLED);
 }
@@ -116,11 +115,6 @@ void PeerStream::Recheck() {
 void PeerStream::Confirm(Envelope envelope) {
   if (!Fits(envelope))
     return StopReading({grpc::StatusCode::INVALID_ARGUMENT, "the message does not belong to this stream"});
-  if (peer_apply_version_ == 0) {
-    if (!envelope.has_heartbeat()) return;
-    peer_apply_version_ = envelope.heartbeat().apply_version();
-    if (peer_apply_version_ < kPeerApplyVersionMin) return RefuseAsTooOld();
-  }
   {
     std::lock_guard lock(mutex_);
     phase_ = Phase::kOpen;
@@ -130,10 +124,7 @@ void PeerStream::Confirm(Envelope envelope) {
   if (!envelope.has_hello()) Receive(std::move(envelope));
 }
 
-bool PeerStream::Outdated() const { return peer_has_fixed_members_ && options_.host->cluster().resized; }
-
 void PeerStream::Receive(Envelope envelope) {
-  if (Outdated()) return StopReading(grpc::Status::CANCELLED);  // the next handshake says why
   const auto is_foreign = [this](const Envelope& one) { return !Fits(one) || one.has_hello(); };
   constexpr char kForeign[] = "the message does not belong to this stream";
   if (is_foreign(envelope)) return StopReading({grpc::StatusCode::INVALID_ARGUMENT, kForeign});
@@ -168,12 +159,6 @@ void PeerStream::Refuse(NodeId peer, const std::string& why) {
   // A dialer reports its refusal when the stream is done, along with refusals by the acceptor.
   if (options_.side == StreamSide::kAcceptor) options_.host->ReportRejection(peer, why);
   StopReading({grpc::StatusCode::FAILED_PRECONDITION, why});
-}
-
-void PeerStream::RefuseAsTooOld() {
-  const std::string advice = TooOld(options_.host->self(), peer_);
-  link_->ReportTooOld(peer_incarnation_, advice);
-  Refuse(peer_, advice);
 }
 
 bool PeerStream::Fits(const Envelope& envelope) const {
@@ -215,7 +200,6 @@ void PeerStream::OnWritten(const grpc::Status& status) {
 }
 
 std::optional<Queued> PeerStream::Send(Envelope envelope) {
-  if (Outdated()) return std::nullopt;
   std::unique_lock lock(mutex_);
   if (phase_ != Phase::kOpen || write_failed_) return std::nullopt;
   const Queued queued = pacer_.Push(std::move(envelope));

@@ -5,16 +5,11 @@
 //
 // The dialer's second Hello tells the acceptor that its own was accepted. So both sides report a connection only after
 // both have agreed to it.
-//
-// The two releases of version 0.1.0 send the same Hello, without an apply version, but only the later one can be a
-// peer. With such a node, this side also waits for the first heartbeat, which has the version. Until then it sends
-// nothing else and drops what it reads, so a refused node and this one have no effect on each other's log.
 #ifndef FILA_SERVER_TRANSPORT_PEER_STREAM_H_
 #define FILA_SERVER_TRANSPORT_PEER_STREAM_H_
 
 #include <grpcpp/support/status.h>
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -149,9 +144,6 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   // Returns false if the link has a newer stream or is muted.
   bool ReportOpen();
   void Refuse(NodeId peer, const std::string& why);
-  void RefuseAsTooOld();
-  // Whether the voters have changed since a release that can't follow that was admitted.
-  bool Outdated() const;
   bool Fits(const peer::v1::Envelope& envelope) const;
   // Stops reading. Ends the stream as soon as no write is outstanding.
   void StopReading(const grpc::Status& status);
@@ -164,11 +156,8 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   // Set by the handshake, then constant. Only the reading side uses them.
   NodeId peer_ = kNoNode;
   Incarnation peer_incarnation_{0};
-  uint32_t peer_apply_version_ = 0;  // 0: not known yet
   peer::v1::Hello peer_hello_;
   std::shared_ptr<PeerLink> link_;
-
-  std::atomic<bool> peer_has_fixed_members_{false};
 
   std::mutex mutex_;
   Certificate certificate_;  // set when the other end has sent its Hello

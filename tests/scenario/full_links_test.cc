@@ -129,10 +129,5 @@ TEST(FullLinks, ALongLinkIsFilledToo) {
   EXPECT_EQ(Play(LedByThree("mbit 100 delay 80") + BulkLoad(12, "at 3 mib 1") + "c1 is done within 3200"), "");
 }
 
-TEST(FullLinks, ANodeWithoutPacingKeepsUp) {
-  EXPECT_EQ(Play(LedByThree("mbit 100 unpaced 1") + BulkLoad(8, "at 3 mib 1") + "c1 is done\ncommitted 1\nleaders 1"),
-            "");
-}
-
 }  // namespace
 }  // namespace fila::sim

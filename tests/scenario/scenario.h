@@ -18,7 +18,7 @@
 //     lag 0                        how many entries a node may lack and still take over
 //     singly                       a node gets an entry once it has synced the one before
 //     mbit 100                     what each node can send and receive per second; with the default timeouts
-//     unpaced 2                    then nodes 1 and 2 write whole messages, as version 0.5.0 does
+//     unpaced 2                    then nodes 1 and 2 write whole messages
 //     datagrams                    every message arrives twice, or never if its link is cut
 //
 // What happens to nodes and links:

@@ -497,14 +497,11 @@ TEST(RefusedChange, ALeaderStaysIfNobodyCanTakeOver) {
   )");
 }
 
-TEST(RefusedChange, AVoterThatWasNeverHeardMayBeTooOld) {
+TEST(Growing, AVoterThatWasNeverHeardIsNoObstacle) {
   Holds(Founded(3, 4) + R"(
     kill 1 2 3
     start 2 3
     leader 3
-    add h 4 at 3
-    h answers upgrade_needed 1
-    start 1
     run 300
     add h 4 at 3
     h answers admitted

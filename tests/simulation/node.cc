@@ -43,7 +43,7 @@ Node::Node(World* world, NodeId id, NodeId machine)
   wiped_ = false;
   first_incarnation_ = who_.incarnation;
   const bool old = world->profile().upgrade && world->random().Chance(0.6);
-  apply_version_ = old ? queue::kApplyVersionOldest : queue::kApplyVersion;
+  apply_version_ = old ? kFirstApplyVersion : queue::kApplyVersion;
   SetPeersToAll();
 }
 
@@ -72,9 +72,6 @@ void Node::AfterInThisLife(Micros delay, F action) {
 
 void Node::CheckMetadata() const {
   const Metadata& metadata = disk_->written().metadata();
-  if (metadata.resized && !upgraded()) {
-    throw Violation("the voters change only after an upgrade", absl::StrCat("node ", ToInt(id()), " is too old"));
-  }
   const bool forms = metadata.cluster_id == new_cluster_id_;
   if (forms && (IdsOf(metadata.members) != peers_ || peers_.size() % 2 == 0)) {
     throw Violation("0a one formation", absl::StrCat("formed with nodes ", JoinIds(IdsOf(metadata.members))));
@@ -157,6 +154,7 @@ replica::Options Node::NextOptions() {
   options.members = listed_ = peers_ = wrong_peers_.empty() ? next_peers_ : wrong_peers_;
   for (const NodeId peer : options.OtherMembers()) options.addresses[peer] = AddressOf(peer);
   options.apply_version = apply_version_;
+  if (world_->profile().upgrade) options.oldest_apply_version = kFirstApplyVersion;
   options.advertised_address = AddressOf(id());
   options.seed = world_->random().Next();
   options.new_cluster_id = absl::StrCat(absl::Hex(options.seed >> 16));  // short, because each view copies it
@@ -259,6 +257,7 @@ void Node::FalsifyReceived(peer::v1::Envelope* envelope) const {
     if (Sabotaged(Sabotage::kLeaderKeepsItsOwnLog)) accepted->Clear();
     if (Sabotaged(Sabotage::kReplacementOverlooked)) {
       envelope->mutable_promise()->clear_configuration();
+      envelope->mutable_promise()->mutable_configuration()->set_committed(true);
       envelope->mutable_promise()->clear_voters();
     }
     if (Sabotaged(Sabotage::kLongestLogAdopted)) {

@@ -16,6 +16,9 @@
 
 namespace fila::sim {
 
+// No member has it any more. But stored journals do, and a mix with it differs in every rule that has a version.
+inline constexpr uint32_t kFirstApplyVersion = 1;
+
 // A range of durations to draw from.
 struct Span {
   Micros low = 0;
@@ -39,7 +42,7 @@ struct NetworkProfile {
   // Streams only. What each machine can send, and receive; 0: any amount at once.
   int64_t mbit = 0;
   size_t buffer_bytes = size_t{4} << 20;  // that a stream takes ahead of such a link, as Linux does at most
-  uint32_t unpaced = 0;  // so many machines, from the first, write whole messages as version 0.5.0 does
+  uint32_t unpaced = 0;  // so many machines, from the first, write whole messages, to show what pacing prevents
 };
 
 struct DiskProfile {
@@ -164,7 +167,7 @@ struct Profile {
   ClientProfile clients;
   bool no_call_may_fail = false;  // until the faults end; the only faults are handovers of leadership
   bool restore = false;           // the cluster starts from the snapshot of another one
-  bool upgrade = false;           // some nodes begin with the oldest apply version, and get the newest at a restart
+  bool upgrade = false;           // some nodes begin with kFirstApplyVersion, and get the newest at a restart
   Sabotage sabotage = Sabotage::kNone;
   double clock_drift = 0;  // monotonic clocks run at a rate of 1 +- this
   Micros wall_skew = kSecond;

@@ -56,7 +56,6 @@ void Resizer::Act() {
   if (profile().introduce && !plan_.remove()) Introduce(subject);
   if (random().Chance(profile().late_copies)) SendLateCopy();
   plan_.set_seen_index(voters().index);
-  plan_.set_upgraded(std::ranges::all_of(world_->nodes(), [](const auto& node) { return node->upgraded(); }));
   Ask(plan_);
 }
 

@@ -98,7 +98,7 @@ void Restore::MakeParts() {
                                                 Enqueue("mail", 3, profile.clients), Lease("mail")};
   const bool controls = profile.clients.controls > 0 && !profile.upgrade;
   if (controls) AddOldControls(&world_->random(), &commands);
-  const uint32_t version = controls ? queue::kApplyVersion : queue::kApplyVersionOldest;
+  const uint32_t version = controls ? queue::kApplyVersion : kFirstApplyVersion;
   queue::MapTable table = OldState(commands, version, kOldTimeUs, &world_->oracle());
   if (controls) table = OldState(commands, version, kOldTimeUs + kOldClockAheadUs, nullptr);
   parts_.resize(kParts);

@@ -32,8 +32,7 @@ const (
 // A channel is only a name; nobody creates or deletes it. Its messages are never stored, and reach each listener at
 // most once. Any node answers, and passes messages on to the others.
 //
-// Both calls get UNAVAILABLE from a node that knows no leader, and FAILED_PRECONDITION (UPGRADE_NEEDED) while a member
-// runs version 0.2.0 or older. A node with such a version answers UNIMPLEMENTED.
+// Both calls get UNAVAILABLE from a node that knows no leader.
 type BroadcastServiceClient interface {
 	// Sends messages to the listeners of all nodes that can be reached. It never waits for a listener. A repeated call
 	// sends them again.
@@ -88,8 +87,7 @@ type BroadcastService_ListenClient = grpc.ServerStreamingClient[ListenResponse]
 // A channel is only a name; nobody creates or deletes it. Its messages are never stored, and reach each listener at
 // most once. Any node answers, and passes messages on to the others.
 //
-// Both calls get UNAVAILABLE from a node that knows no leader, and FAILED_PRECONDITION (UPGRADE_NEEDED) while a member
-// runs version 0.2.0 or older. A node with such a version answers UNIMPLEMENTED.
+// Both calls get UNAVAILABLE from a node that knows no leader.
 type BroadcastServiceServer interface {
 	// Sends messages to the listeners of all nodes that can be reached. It never waits for a listener. A repeated call
 	// sends them again.

@@ -147,7 +147,7 @@ func (MemberRole) EnumDescriptor() ([]byte, []int) {
 type Membership int32
 
 const (
-	// The cluster is not formed yet, or the node that answers is older than version 0.3.0.
+	// The cluster is not formed yet.
 	Membership_MEMBERSHIP_UNSPECIFIED Membership = 0
 	// One of the nodes of which a majority is needed. With a wiped disk, it can't vote until ReplaceMember.
 	Membership_MEMBERSHIP_VOTER Membership = 1
@@ -208,7 +208,7 @@ func (Membership) EnumDescriptor() ([]byte, []int) {
 type DataVerdict int32
 
 const (
-	// The node that answers is older than version 0.6.0.
+	// Never sent.
 	DataVerdict_DATA_VERDICT_UNSPECIFIED DataVerdict = 0
 	// Nothing is known against it.
 	DataVerdict_DATA_VERDICT_NO_DOUBT DataVerdict = 1
@@ -798,9 +798,9 @@ type CreateSnapshotResponse struct {
 	// In the first response to a `local` request: the cluster time of the entry at `index`. What was confirmed later is
 	// missing.
 	LastTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
-	// In the first response: the cluster that it is from. Empty before version 0.4.0.
+	// In the first response: the cluster that it is from.
 	ClusterId string `protobuf:"bytes,6,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// `last_time` by the wall clock, to show to people. Absent before version 0.6.0.
+	// `last_time` by the wall clock, to show to people.
 	LastWallTime  *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=last_wall_time,json=lastWallTime,proto3" json:"last_wall_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -946,25 +946,24 @@ type Member struct {
 	ClockError *durationpb.Duration `protobuf:"bytes,9,opt,name=clock_error,json=clockError,proto3" json:"clock_error,omitempty"`
 	// The node that passes messages on to it because the direct link does not work. Usually 0.
 	RelayId uint32 `protobuf:"varint,10,opt,name=relay_id,json=relayId,proto3" json:"relay_id,omitempty"`
-	// The version of its filad, as last reported, such as "0.2.0". Empty if this node has not heard from it since it
-	// started, or if this node has version 0.1.0.
+	// The version of its filad, as last reported, such as "1.2.3". Empty if this node has not heard from it since it
+	// started.
 	Version string `protobuf:"bytes,11,opt,name=version,proto3" json:"version,omitempty"`
 	// Rises with versions that add features. A call that needs a higher level than some member has is refused with
 	// FAILED_PRECONDITION (UPGRADE_NEEDED). Means nothing if `version` is empty.
 	FeatureLevel uint32 `protobuf:"varint,12,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
 	// Whether it votes.
 	Membership Membership `protobuf:"varint,13,opt,name=membership,proto3,enum=fila.v1.Membership" json:"membership,omitempty"`
-	// Why the cluster can't rely on it for its majority, in words, such as "is down". Empty if it can, or if the node
-	// that answers is older than version 0.4.0.
+	// Why the cluster can't rely on it for its majority, in words, such as "is down". Empty if it can.
 	Unfit string `protobuf:"bytes,14,opt,name=unfit,proto3" json:"unfit,omitempty"`
-	// Where clients reach its HTTP API, such as "http://10.0.0.1:8080". Empty if it has no HTTP port, if this node has had
-	// no connection to it since it started, or if this node is older than version 0.4.0.
+	// Where clients reach its HTTP API, such as "http://10.0.0.1:8080". Empty if it has no HTTP port, or if this node has
+	// had no connection to it since it started.
 	HttpUrl string `protobuf:"bytes,15,opt,name=http_url,json=httpUrl,proto3" json:"http_url,omitempty"`
-	// host:port at which the node that answers tries to reach it. Empty for that node itself, and before version 0.5.0.
+	// host:port at which the node that answers tries to reach it. Empty for that node itself.
 	PeerAddress string `protobuf:"bytes,16,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
 	// Its data has another history than that of the node that answers, so neither can catch up with the other.
 	OtherHistory bool `protobuf:"varint,17,opt,name=other_history,json=otherHistory,proto3" json:"other_history,omitempty"`
-	// If it is not reachable: since when, by the clock of the node that answers. Absent before version 0.6.0.
+	// If it is not reachable: since when, by the clock of the node that answers.
 	DownSince *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=down_since,json=downSince,proto3" json:"down_since,omitempty"`
 	// The node that answers has never reached it, so `down_since` is that node's start, and it may be down for longer.
 	DownSinceStart bool `protobuf:"varint,19,opt,name=down_since_start,json=downSinceStart,proto3" json:"down_since_start,omitempty"`
@@ -1249,7 +1248,7 @@ type GetClusterStatusResponse struct {
 	// The cluster was started from a backup.
 	Restored bool `protobuf:"varint,13,opt,name=restored,proto3" json:"restored,omitempty"`
 	// An outline of this node's log, by which `fila` tells whether two nodes have the same history. Its format is not
-	// part of the API. Empty before version 0.5.0.
+	// part of the API.
 	Lineage []byte `protobuf:"bytes,14,opt,name=lineage,proto3" json:"lineage,omitempty"`
 	// The time of the last change to tasks or queues in this node's log. Absent if none is known.
 	LastWriteTime *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=last_write_time,json=lastWriteTime,proto3" json:"last_write_time,omitempty"`
@@ -1257,7 +1256,7 @@ type GetClusterStatusResponse struct {
 	// with. Otherwise 0.
 	RecoverySourceId uint32 `protobuf:"varint,16,opt,name=recovery_source_id,json=recoverySourceId,proto3" json:"recovery_source_id,omitempty"`
 	// How far cluster time is behind the clocks of a majority of the voters; negative if it is ahead. Zero if that is
-	// less than about two seconds. See CatchUpClock. Absent before version 0.6.0.
+	// less than about two seconds. See CatchUpClock.
 	ClusterTimeLag *durationpb.Duration `protobuf:"bytes,25,opt,name=cluster_time_lag,json=clusterTimeLag,proto3" json:"cluster_time_lag,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1776,7 +1775,7 @@ type ReplaceMemberRequest struct {
 	// If too few voters are left to admit the node, let all voters vote with the disks that they have now, and go on with
 	// the newest log. All voters must be up, and have one history. What only their earlier disks had is given up. The
 	// answer comes once there is a leader, and has `already_member` set. Use `fila cluster recover`, HTTP or a stub,
-	// because the libraries wait for a leader first. Since version 0.5.0.
+	// because the libraries wait for a leader first.
 	Recover       bool `protobuf:"varint,3,opt,name=recover,proto3" json:"recover,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -54,23 +54,22 @@ type ClusterServiceClient interface {
 	// remember it until RemoveMember. The node must be running there. It then copies the data, and waits for AddMember or
 	// ReplaceMember. Repeating the call does no harm. A refusal changes nothing, and its message says what to do.
 	//
-	// FAILED_PRECONDITION: NODE_NOT_REACHABLE, NODE_REFUSED (its settings or data don't fit), NODE_ID_IN_USE,
-	// TOO_MANY_NODES or UPGRADE_NEEDED.
+	// FAILED_PRECONDITION: NODE_NOT_REACHABLE, NODE_REFUSED (its settings or data don't fit), NODE_ID_IN_USE
+	// or TOO_MANY_NODES.
 	IntroduceNode(ctx context.Context, in *IntroduceNodeRequest, opts ...grpc.CallOption) (*IntroduceNodeResponse, error)
 	// Makes a joining node a voter. The node must be running and have caught up. The voters must know it, from
 	// IntroduceNode or their `peers` setting. Repeating the call does no harm. A refusal changes nothing, and its message
 	// says what to do.
 	//
 	// NOT_FOUND (NO_SUCH_NODE): the leader does not know the node. FAILED_PRECONDITION: NODE_NOT_REACHABLE,
-	// NODE_NOT_READY (it is catching up), NODE_NOT_LISTED, NODE_WIPED, NODE_SET_ASIDE, MAJORITY_AT_RISK, MEMBERS_CHANGED
-	// or UPGRADE_NEEDED.
+	// NODE_NOT_READY (it is catching up), NODE_NOT_LISTED, NODE_WIPED, NODE_SET_ASIDE, MAJORITY_AT_RISK or
+	// MEMBERS_CHANGED.
 	AddMember(ctx context.Context, in *AddMemberRequest, opts ...grpc.CallOption) (*AddMemberResponse, error)
 	// Takes a node's vote away, whether it is running or gone. If it leads, it hands over first. Afterwards you can stop
 	// it and delete its data. Repeating the call does no harm. A refusal changes nothing, and its message says what to
 	// do.
 	//
-	// FAILED_PRECONDITION: MAJORITY_AT_RISK, LAST_VOTER, NODE_NOT_READY (no other node can lead yet), MEMBERS_CHANGED or
-	// UPGRADE_NEEDED.
+	// FAILED_PRECONDITION: MAJORITY_AT_RISK, LAST_VOTER, NODE_NOT_READY (no other node can lead yet) or MEMBERS_CHANGED.
 	RemoveMember(ctx context.Context, in *RemoveMemberRequest, opts ...grpc.CallOption) (*RemoveMemberResponse, error)
 	// Hands leadership to another node. No call fails: those that arrive meanwhile wait. Returns when the other node
 	// leads. Repeating the call with a node_id does no harm. The new leader keeps leadership even if a node with a higher
@@ -98,9 +97,9 @@ type ClusterServiceClient interface {
 	// Moves cluster time forward to the time on a majority of the voters' clocks. It falls behind if all machines are
 	// paused, or their clocks are set forward. All delays, ttls, retention times and dedup windows then end that much
 	// sooner, so ask with `validate_only` first. Leases and time limits keep the time that they have left. Does nothing
-	// if cluster time is not behind, so repeating the call does no harm. Since version 0.6.0.
+	// if cluster time is not behind, so repeating the call does no harm.
 	//
-	// FAILED_PRECONDITION: CLOCKS_DISAGREE, CLOCK_STEP_TOO_LARGE or UPGRADE_NEEDED.
+	// FAILED_PRECONDITION: CLOCKS_DISAGREE or CLOCK_STEP_TOO_LARGE.
 	CatchUpClock(ctx context.Context, in *CatchUpClockRequest, opts ...grpc.CallOption) (*CatchUpClockResponse, error)
 }
 
@@ -260,23 +259,22 @@ type ClusterServiceServer interface {
 	// remember it until RemoveMember. The node must be running there. It then copies the data, and waits for AddMember or
 	// ReplaceMember. Repeating the call does no harm. A refusal changes nothing, and its message says what to do.
 	//
-	// FAILED_PRECONDITION: NODE_NOT_REACHABLE, NODE_REFUSED (its settings or data don't fit), NODE_ID_IN_USE,
-	// TOO_MANY_NODES or UPGRADE_NEEDED.
+	// FAILED_PRECONDITION: NODE_NOT_REACHABLE, NODE_REFUSED (its settings or data don't fit), NODE_ID_IN_USE
+	// or TOO_MANY_NODES.
 	IntroduceNode(context.Context, *IntroduceNodeRequest) (*IntroduceNodeResponse, error)
 	// Makes a joining node a voter. The node must be running and have caught up. The voters must know it, from
 	// IntroduceNode or their `peers` setting. Repeating the call does no harm. A refusal changes nothing, and its message
 	// says what to do.
 	//
 	// NOT_FOUND (NO_SUCH_NODE): the leader does not know the node. FAILED_PRECONDITION: NODE_NOT_REACHABLE,
-	// NODE_NOT_READY (it is catching up), NODE_NOT_LISTED, NODE_WIPED, NODE_SET_ASIDE, MAJORITY_AT_RISK, MEMBERS_CHANGED
-	// or UPGRADE_NEEDED.
+	// NODE_NOT_READY (it is catching up), NODE_NOT_LISTED, NODE_WIPED, NODE_SET_ASIDE, MAJORITY_AT_RISK or
+	// MEMBERS_CHANGED.
 	AddMember(context.Context, *AddMemberRequest) (*AddMemberResponse, error)
 	// Takes a node's vote away, whether it is running or gone. If it leads, it hands over first. Afterwards you can stop
 	// it and delete its data. Repeating the call does no harm. A refusal changes nothing, and its message says what to
 	// do.
 	//
-	// FAILED_PRECONDITION: MAJORITY_AT_RISK, LAST_VOTER, NODE_NOT_READY (no other node can lead yet), MEMBERS_CHANGED or
-	// UPGRADE_NEEDED.
+	// FAILED_PRECONDITION: MAJORITY_AT_RISK, LAST_VOTER, NODE_NOT_READY (no other node can lead yet) or MEMBERS_CHANGED.
 	RemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error)
 	// Hands leadership to another node. No call fails: those that arrive meanwhile wait. Returns when the other node
 	// leads. Repeating the call with a node_id does no harm. The new leader keeps leadership even if a node with a higher
@@ -304,9 +302,9 @@ type ClusterServiceServer interface {
 	// Moves cluster time forward to the time on a majority of the voters' clocks. It falls behind if all machines are
 	// paused, or their clocks are set forward. All delays, ttls, retention times and dedup windows then end that much
 	// sooner, so ask with `validate_only` first. Leases and time limits keep the time that they have left. Does nothing
-	// if cluster time is not behind, so repeating the call does no harm. Since version 0.6.0.
+	// if cluster time is not behind, so repeating the call does no harm.
 	//
-	// FAILED_PRECONDITION: CLOCKS_DISAGREE, CLOCK_STEP_TOO_LARGE or UPGRADE_NEEDED.
+	// FAILED_PRECONDITION: CLOCKS_DISAGREE or CLOCK_STEP_TOO_LARGE.
 	CatchUpClock(context.Context, *CatchUpClockRequest) (*CatchUpClockResponse, error)
 	mustEmbedUnimplementedClusterServiceServer()
 }

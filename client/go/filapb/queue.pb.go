@@ -46,7 +46,7 @@ const (
 type FirstTaskState int32
 
 const (
-	// The task is not a duplicate, or a node of version 0.1.0 answered.
+	// The task is not a duplicate.
 	FirstTaskState_FIRST_TASK_STATE_UNSPECIFIED FirstTaskState = 0
 	// It can be delivered now.
 	FirstTaskState_FIRST_TASK_STATE_READY FirstTaskState = 1
@@ -447,7 +447,7 @@ func (*NewTask_Delay) isNewTask_Schedule() {}
 
 func (*NewTask_DeliverAt) isNewTask_Schedule() {}
 
-// The call has succeeded, but probably won't do what its caller expects. Nodes older than 0.5.0 send none.
+// The call has succeeded, but probably won't do what its caller expects.
 type TaskWarning struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// For programs, such as "EXPIRES_BEFORE_DUE". docs/reference/errors.md lists them; later versions can add more.
@@ -718,8 +718,7 @@ func (x *EnqueueResponse) GetReceipt() *Receipt {
 // Adds 1 to 1,000 tasks, 4 MiB in total.
 type EnqueueBatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty means "default". With "-", each task names its own queue, and the caller needs the permission for each. Until
-	// all nodes have 0.4.0, that gets INVALID_ARGUMENT (QUEUE_INVALID) or FAILED_PRECONDITION (UPGRADE_NEEDED).
+	// Empty means "default". With "-", each task names its own queue, and the caller needs the permission for each.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The tasks, in the order in which they will be delivered.
 	Tasks []*NewTask `protobuf:"bytes,2,rep,name=tasks,proto3" json:"tasks,omitempty"`
@@ -1201,7 +1200,7 @@ type DequeueRequest struct {
 	WorkerInfo *WorkerInfo `protobuf:"bytes,7,opt,name=worker_info,json=workerInfo,proto3" json:"worker_info,omitempty"`
 	// So many of max_tasks would have to wait in the worker for a free slot. None of these is on its last attempt, which a
 	// crash would use up: the response ends before such a task, and comes at once if it is then empty. In that case, ask
-	// again when a slot is free. Ignored until all nodes have 0.5.0.
+	// again when a slot is free.
 	Prefetch      uint32 `protobuf:"varint,8,opt,name=prefetch,proto3" json:"prefetch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1326,18 +1325,16 @@ type LeasedTask struct {
 	Deferred bool `protobuf:"varint,13,opt,name=deferred,proto3" json:"deferred,omitempty"`
 	// How often it was snoozed.
 	Snoozes uint32 `protobuf:"varint,14,opt,name=snoozes,proto3" json:"snoozes,omitempty"`
-	// As enqueued. Empty while a node older than 0.3.0 leads or answers.
+	// As enqueued.
 	Group string `protobuf:"bytes,15,opt,name=group,proto3" json:"group,omitempty"`
-	// As enqueued. Absent while a node older than 0.4.0 leads or answers.
+	// As enqueued.
 	Priority *uint32 `protobuf:"varint,16,opt,name=priority,proto3,oneof" json:"priority,omitempty"`
 	// It must not wait in a worker's reserve, because a rate limits it or it has a replace_key. Begin it at once, or
-	// return it with not_begun. Never set until all nodes have 0.4.0.
+	// return it with not_begun.
 	NoReserve bool `protobuf:"varint,17,opt,name=no_reserve,json=noReserve,proto3" json:"no_reserve,omitempty"`
-	// The queue allows no further attempt: after a nack, the task is a dead letter. Never set while a node older than 0.5.0
-	// leads or answers.
+	// The queue allows no further attempt: after a nack, the task is a dead letter.
 	LastAttempt bool `protobuf:"varint,18,opt,name=last_attempt,json=lastAttempt,proto3" json:"last_attempt,omitempty"`
-	// How long the lease lasts, unless the time limit ends it sooner. Absent while a node older than 0.5.0 leads or
-	// answers.
+	// How long the lease lasts, unless the time limit ends it sooner.
 	LeaseDuration *durationpb.Duration `protobuf:"bytes,19,opt,name=lease_duration,json=leaseDuration,proto3" json:"lease_duration,omitempty"`
 	// What an earlier delivery has saved with LeaseRef.checkpoint. Absent if there is none.
 	Checkpoint    []byte `protobuf:"bytes,20,opt,name=checkpoint,proto3,oneof" json:"checkpoint,omitempty"`
@@ -1642,7 +1639,7 @@ type LeaseRef struct {
 	Progress *Progress `protobuf:"bytes,5,opt,name=progress,proto3" json:"progress,omitempty"`
 	// Only in ExtendLease and Nack: where the next delivery should go on, up to 4 KiB. The task keeps it until it ends,
 	// also as a dead letter. Absent: the last one stays. Empty: it is removed. If it is larger, the call gets
-	// INVALID_ARGUMENT (CHECKPOINT_TOO_LARGE), and until all nodes have 0.6.0, FAILED_PRECONDITION (UPGRADE_NEEDED).
+	// INVALID_ARGUMENT (CHECKPOINT_TOO_LARGE).
 	Checkpoint []byte `protobuf:"bytes,6,opt,name=checkpoint,proto3,oneof" json:"checkpoint,omitempty"`
 	// Optional: count your checkpoints from 1. One with a lower number than an earlier one of this lease is ignored, so a
 	// call that you have given up can't bring back an old checkpoint later.
@@ -2196,10 +2193,10 @@ type NackRequest struct {
 	// a group holds only itself.
 	WholeGroup bool `protobuf:"varint,8,opt,name=whole_group,json=wholeGroup,proto3" json:"whole_group,omitempty"`
 	// Where it failed, for people: a stack trace, or a command's stderr. 4 KiB are kept with the attempt, from its start
-	// and its end. Ignored with not_begun and snooze, and until all nodes have 0.4.0.
+	// and its end. Ignored with not_begun and snooze.
 	StackTrace string `protobuf:"bytes,9,opt,name=stack_trace,json=stackTrace,proto3" json:"stack_trace,omitempty"`
-	// Retry after the queue's exponential backoff (QueueSettings.retry_delay). Until all nodes have 0.5.0, this is ignored
-	// and `delay` applies; after that, `delay` is ignored. Can't be used with not_begun, reject or snooze.
+	// Retry after the queue's exponential backoff (QueueSettings.retry_delay); `delay` is then ignored. Can't be used with
+	// not_begun, reject or snooze.
 	Backoff       bool `protobuf:"varint,10,opt,name=backoff,proto3" json:"backoff,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2508,7 +2505,7 @@ type ExtendLeaseResult struct {
 	Status AckStatus `protobuf:"varint,2,opt,name=status,proto3,enum=fila.v1.AckStatus" json:"status,omitempty"`
 	// The new deadline, if the status is ACK_STATUS_OK.
 	LeaseDeadline *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=lease_deadline,json=leaseDeadline,proto3" json:"lease_deadline,omitempty"`
-	// True if the lease had a checkpoint, and it was saved. A node older than 0.6.0 ignores it, and leaves this out.
+	// True if the lease had a checkpoint, and it was saved.
 	CheckpointSaved *bool `protobuf:"varint,4,opt,name=checkpoint_saved,json=checkpointSaved,proto3,oneof" json:"checkpoint_saved,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache

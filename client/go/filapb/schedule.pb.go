@@ -613,7 +613,7 @@ type ListedSchedule struct {
 	Problem string `protobuf:"bytes,6,opt,name=problem,proto3" json:"problem,omitempty"`
 	// How many ticks were skipped because of OVERLAP_SKIP.
 	Skipped uint64 `protobuf:"varint,7,opt,name=skipped,proto3" json:"skipped,omitempty"`
-	// The task of its newest tick. Absent if there was none, or if the node is older than 0.6.0.
+	// The task of its newest tick. Absent if there was none.
 	LastRun       *ScheduleRun `protobuf:"bytes,8,opt,name=last_run,json=lastRun,proto3" json:"last_run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

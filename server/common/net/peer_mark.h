@@ -4,7 +4,7 @@
 
 namespace fila {
 
-// Nodes announce this odd SETTINGS_HEADER_TABLE_SIZE in their first HTTP/2 frame. Older nodes take it for just that.
+// Nodes announce this odd SETTINGS_HEADER_TABLE_SIZE in their first HTTP/2 frame.
 // Claiming it grants nothing: such a connection has a client's limits, and reaches only the services between nodes.
 inline constexpr int kPeerHeaderTableBytes = 4177;
 

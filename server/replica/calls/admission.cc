@@ -187,6 +187,9 @@ void ClientCalls::BringToLeader(Call& call) {
     Refuse(call.origin, call.id, peer::v1::FORWARD_REFUSAL_NOT_LEADER);
     return calls_.Erase(call);
   }
+  const bool changes_members =
+      call.command_class == CommandClass::kReplaceMember || call.command_class == CommandClass::kChangeMember;
+  if ((call.dequeue() || (call.write() && !changes_members)) && protocol_.standing().holds_commands()) return;
   if (call.write()) call.write()->in_section = false;  // its last turn in the section is over
   auto* transfer = std::get_if<TransferCall>(&call.request);
   if (transfer && TransferDone(transfer)) return Answer(call, Ended(CallEnd::kDone));
@@ -329,7 +332,7 @@ void ClientCalls::EndOverdueParking() {
 CallEnd ClientCalls::WhyNotDone(const Call& call) const {
   if (call.may_be_logged) return CallEnd::kUnknown;
   const Standing standing = protocol_.standing();
-  if (!standing.leader || !standing.leader->serving) return CallEnd::kNoLeader;
+  if (!standing.leader || !standing.leader->serving || standing.holds_commands()) return CallEnd::kNoLeader;
   const bool commits = standing.committed_at >= call.arrived_at &&
                        now_.monotonic < standing.committed_at + 2 * options_.heartbeat_interval;
   return standing.leads && !commits ? CallEnd::kNoLeader : CallEnd::kOverloaded;

@@ -112,7 +112,7 @@ class DivergenceGuard {
   PeerHistory HistoryOf(NodeId peer) const;
   // Whether its last heartbeat made it a rival, however long ago.
   bool WasRival(NodeId peer) const { return FileOf(peer).rival_heartbeat.has_value(); }
-  // Empty for a rival, and for a node before version 0.5.0.
+  // Empty for a rival.
   const std::optional<Lineage>& LineageOf(NodeId peer) const { return FileOf(peer).lineage; }
   // What it has said about itself, while there is no stream to it.
   const std::optional<PeerAnswered>& AnswerOf(NodeId peer) const { return FileOf(peer).answer; }

@@ -89,6 +89,8 @@ class Links {
   enum class Path { kNone, kDirect, kRelay };
 
   struct Link {
+    bool IsRefused() const { return too_old && !connected; }
+
     std::string advertised_address;
     bool connected = false;
     Incarnation disk{0};
@@ -97,6 +99,7 @@ class Links {
     uint64_t relayed_from = 0;  // the first heartbeat sent through this relay; 0: none yet
     bool relay_proven = false;  // that heartbeat or a later one was echoed, or the peer was heard through a relay
     bool mail_noted = false;    // since the peer was last heard, it was traced that mail waits for it
+    bool too_old = false;       // according to its last relayed heartbeat
   };
 
   // links.cc

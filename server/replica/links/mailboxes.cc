@@ -56,6 +56,7 @@ void Links::OnMailboxDeliver(peer::v1::MailboxDeliver& deliver) {
   peer::v1::Envelope& message = *deliver.mutable_inner();
   const NodeId source{message.source()};
   if (links_.count(source) == 0 || NodeId{message.target()} != options_.id || !Mailbox::Takes(message)) return;
+  if (links_.at(source).IsRefused()) return;
   step_.lamport.Observe(message.lamport());
   if (message.has_leader_announce() && monitor_.Suspected(source, now_.monotonic)) return;
   observer_.Receive(source, message, Came::kByRelay);

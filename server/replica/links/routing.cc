@@ -111,7 +111,10 @@ void Links::OnRoute(NodeId from, peer::v1::Envelope& envelope) {
 
 void Links::ReceiveRelayed(peer::v1::Envelope& inner) {
   const NodeId source{inner.source()};
-  const Link& link = links_.at(source);
+  Link& link = links_.at(source);
+  // The handshake refuses such a node, but one of the last release still talks to it, and relays its messages.
+  if (inner.has_heartbeat()) link.too_old = inner.heartbeat().apply_version() < options_.oldest_apply_version;
+  if (link.IsRefused()) return;
   // The direct stream belongs to another disk, so this message is from before the node was wiped.
   const Incarnation disk{inner.incarnation()};
   if (link.connected && link.disk != Incarnation{0} && link.disk != disk) return;

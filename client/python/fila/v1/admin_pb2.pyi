@@ -476,13 +476,12 @@ class ListQueuesResponse(_message.Message):
     def __init__(self, queues: _Optional[_Iterable[_Union[QueueSummary, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ..., default_settings: _Optional[_Union[QueueSettings, _Mapping]] = ...) -> None: ...
 
 class ListTasksRequest(_message.Message):
-    __slots__ = ["consistency", "filter", "page_size", "page_token", "queue", "state", "task_id", "with_payload", "with_preview"]
+    __slots__ = ["consistency", "filter", "page_size", "page_token", "queue", "task_id", "with_payload", "with_preview"]
     CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
     FILTER_FIELD_NUMBER: _ClassVar[int]
     PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
     PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
-    STATE_FIELD_NUMBER: _ClassVar[int]
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
     WITH_PAYLOAD_FIELD_NUMBER: _ClassVar[int]
     WITH_PREVIEW_FIELD_NUMBER: _ClassVar[int]
@@ -491,11 +490,10 @@ class ListTasksRequest(_message.Message):
     page_size: int
     page_token: str
     queue: str
-    state: TaskState
     task_id: str
     with_payload: bool
     with_preview: bool
-    def __init__(self, queue: _Optional[str] = ..., filter: _Optional[_Union[TaskFilter, _Mapping]] = ..., with_payload: bool = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ..., state: _Optional[_Union[TaskState, str]] = ..., with_preview: bool = ..., task_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., filter: _Optional[_Union[TaskFilter, _Mapping]] = ..., with_payload: bool = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ..., with_preview: bool = ..., task_id: _Optional[str] = ...) -> None: ...
 
 class ListTasksResponse(_message.Message):
     __slots__ = ["index", "next_page_token", "tasks"]
@@ -508,7 +506,7 @@ class ListTasksResponse(_message.Message):
     def __init__(self, tasks: _Optional[_Iterable[_Union[ListedTask, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
 class ListedTask(_message.Message):
-    __slots__ = ["age", "attempt", "due_time", "enqueue_time", "headers", "last_attempt", "payload", "preview", "queue", "state", "task", "task_id", "worker_id"]
+    __slots__ = ["headers", "payload", "preview", "task"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -516,33 +514,15 @@ class ListedTask(_message.Message):
         key: str
         value: str
         def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
-    AGE_FIELD_NUMBER: _ClassVar[int]
-    ATTEMPT_FIELD_NUMBER: _ClassVar[int]
-    DUE_TIME_FIELD_NUMBER: _ClassVar[int]
-    ENQUEUE_TIME_FIELD_NUMBER: _ClassVar[int]
     HEADERS_FIELD_NUMBER: _ClassVar[int]
-    LAST_ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_FIELD_NUMBER: _ClassVar[int]
     PREVIEW_FIELD_NUMBER: _ClassVar[int]
-    QUEUE_FIELD_NUMBER: _ClassVar[int]
-    STATE_FIELD_NUMBER: _ClassVar[int]
     TASK_FIELD_NUMBER: _ClassVar[int]
-    TASK_ID_FIELD_NUMBER: _ClassVar[int]
-    WORKER_ID_FIELD_NUMBER: _ClassVar[int]
-    age: _duration_pb2.Duration
-    attempt: int
-    due_time: _timestamp_pb2.Timestamp
-    enqueue_time: _timestamp_pb2.Timestamp
     headers: _containers.ScalarMap[str, str]
-    last_attempt: Attempt
     payload: bytes
     preview: PayloadPreview
-    queue: str
-    state: TaskState
     task: Task
-    task_id: str
-    worker_id: str
-    def __init__(self, task: _Optional[_Union[Task, _Mapping]] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., queue: _Optional[str] = ..., task_id: _Optional[str] = ..., state: _Optional[_Union[TaskState, str]] = ..., attempt: _Optional[int] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_attempt: _Optional[_Union[Attempt, _Mapping]] = ..., preview: _Optional[_Union[PayloadPreview, _Mapping]] = ...) -> None: ...
+    def __init__(self, task: _Optional[_Union[Task, _Mapping]] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., preview: _Optional[_Union[PayloadPreview, _Mapping]] = ...) -> None: ...
 
 class PauseQueueRequest(_message.Message):
     __slots__ = ["deliveries", "enqueues", "queue"]

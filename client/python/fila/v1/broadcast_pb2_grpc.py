@@ -9,8 +9,7 @@ class BroadcastServiceStub(object):
     """A channel is only a name; nobody creates or deletes it. Its messages are never stored, and reach each listener at
     most once. Any node answers, and passes messages on to the others.
 
-    Both calls get UNAVAILABLE from a node that knows no leader, and FAILED_PRECONDITION (UPGRADE_NEEDED) while a member
-    runs version 0.2.0 or older. A node with such a version answers UNIMPLEMENTED.
+    Both calls get UNAVAILABLE from a node that knows no leader.
     """
 
     def __init__(self, channel):
@@ -35,8 +34,7 @@ class BroadcastServiceServicer(object):
     """A channel is only a name; nobody creates or deletes it. Its messages are never stored, and reach each listener at
     most once. Any node answers, and passes messages on to the others.
 
-    Both calls get UNAVAILABLE from a node that knows no leader, and FAILED_PRECONDITION (UPGRADE_NEEDED) while a member
-    runs version 0.2.0 or older. A node with such a version answers UNIMPLEMENTED.
+    Both calls get UNAVAILABLE from a node that knows no leader.
     """
 
     def Publish(self, request, context):
@@ -80,8 +78,7 @@ class BroadcastService(object):
     """A channel is only a name; nobody creates or deletes it. Its messages are never stored, and reach each listener at
     most once. Any node answers, and passes messages on to the others.
 
-    Both calls get UNAVAILABLE from a node that knows no leader, and FAILED_PRECONDITION (UPGRADE_NEEDED) while a member
-    runs version 0.2.0 or older. A node with such a version answers UNIMPLEMENTED.
+    Both calls get UNAVAILABLE from a node that knows no leader.
     """
 
     @staticmethod

@@ -106,8 +106,8 @@ class ClusterServiceServicer(object):
         remember it until RemoveMember. The node must be running there. It then copies the data, and waits for AddMember or
         ReplaceMember. Repeating the call does no harm. A refusal changes nothing, and its message says what to do.
 
-        FAILED_PRECONDITION: NODE_NOT_REACHABLE, NODE_REFUSED (its settings or data don't fit), NODE_ID_IN_USE,
-        TOO_MANY_NODES or UPGRADE_NEEDED.
+        FAILED_PRECONDITION: NODE_NOT_REACHABLE, NODE_REFUSED (its settings or data don't fit), NODE_ID_IN_USE
+        or TOO_MANY_NODES.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -119,8 +119,8 @@ class ClusterServiceServicer(object):
         says what to do.
 
         NOT_FOUND (NO_SUCH_NODE): the leader does not know the node. FAILED_PRECONDITION: NODE_NOT_REACHABLE,
-        NODE_NOT_READY (it is catching up), NODE_NOT_LISTED, NODE_WIPED, NODE_SET_ASIDE, MAJORITY_AT_RISK, MEMBERS_CHANGED
-        or UPGRADE_NEEDED.
+        NODE_NOT_READY (it is catching up), NODE_NOT_LISTED, NODE_WIPED, NODE_SET_ASIDE, MAJORITY_AT_RISK or
+        MEMBERS_CHANGED.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -131,8 +131,7 @@ class ClusterServiceServicer(object):
         it and delete its data. Repeating the call does no harm. A refusal changes nothing, and its message says what to
         do.
 
-        FAILED_PRECONDITION: MAJORITY_AT_RISK, LAST_VOTER, NODE_NOT_READY (no other node can lead yet), MEMBERS_CHANGED or
-        UPGRADE_NEEDED.
+        FAILED_PRECONDITION: MAJORITY_AT_RISK, LAST_VOTER, NODE_NOT_READY (no other node can lead yet) or MEMBERS_CHANGED.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -185,9 +184,9 @@ class ClusterServiceServicer(object):
         """Moves cluster time forward to the time on a majority of the voters' clocks. It falls behind if all machines are
         paused, or their clocks are set forward. All delays, ttls, retention times and dedup windows then end that much
         sooner, so ask with `validate_only` first. Leases and time limits keep the time that they have left. Does nothing
-        if cluster time is not behind, so repeating the call does no harm. Since version 0.6.0.
+        if cluster time is not behind, so repeating the call does no harm.
 
-        FAILED_PRECONDITION: CLOCKS_DISAGREE, CLOCK_STEP_TOO_LARGE or UPGRADE_NEEDED.
+        FAILED_PRECONDITION: CLOCKS_DISAGREE or CLOCK_STEP_TOO_LARGE.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

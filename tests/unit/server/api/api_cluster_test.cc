@@ -77,7 +77,7 @@ TEST(MemberErrors, EachRefusalHasItsReasonAndNamesTheNodes) {
            {CONFIGURATION_STATUS_NO_MAJORITY, "MAJORITY_AT_RISK", "nodes 1, 2 are down"},
            {CONFIGURATION_STATUS_LAST_VOTER, "LAST_VOTER", "Node 4 is the only voter"},
            {CONFIGURATION_STATUS_NO_SUCCESSOR, "NODE_NOT_READY", "Node 4 leads"},
-           {CONFIGURATION_STATUS_UPGRADE_NEEDED, "UPGRADE_NEEDED", "0.3.0, which nodes 1, 2 are"},
+           {CONFIGURATION_STATUS_UPGRADE_NEEDED, "UPGRADE_NEEDED", "or upgrade the leader"},
            {CONFIGURATION_STATUS_UNSPECIFIED, "COMMAND_UNREADABLE", "bug"},
        }) {
     outcome.set_status(status);
@@ -86,22 +86,6 @@ TEST(MemberErrors, EachRefusalHasItsReasonAndNamesTheNodes) {
     EXPECT_THAT(error.message, ::testing::HasSubstr(text));
     EXPECT_EQ(error.message.find('{'), std::string::npos) << error.message;
   }
-}
-
-TEST(MemberErrors, AnOldVoterCouldLeadUnlessItIsDown) {
-  v1::GetClusterStatusResponse cluster;
-  for (const uint32_t id : {1, 2}) {
-    v1::Member& member = *cluster.add_members();
-    member.set_node_id(id);
-    member.set_reachable(true);
-    member.set_version(id == 1 ? "0.2.0" : "0.3.0");
-    member.set_feature_level(id == 1 ? 2 : 3);
-  }
-  EXPECT_EQ(CheckLeaderChangesMembers(cluster).value().reason, "UPGRADE_NEEDED");
-  cluster.mutable_members(0)->set_reachable(false);
-  EXPECT_FALSE(CheckLeaderChangesMembers(cluster).has_value());
-  cluster.set_leader_id(1);
-  EXPECT_TRUE(CheckLeaderChangesMembers(cluster).has_value());
 }
 
 }  // namespace

@@ -279,25 +279,6 @@ TEST_F(GatewayTest, AClientThatHasOnlyEndedItsRequestsKeepsItsTask) {
   EXPECT_EQ(backend_.asked_count(), 1U);
 }
 
-TEST_F(GatewayTest, ABinaryTaskFromAnOlderClusterIsHeldUntilTheNextOneIsLeasedAndThenReleased) {
-  Start();
-  LineListener listener;
-  Connect().SendLine(RequestLine("dequeue", ReplyAt(listener)));
-  ASSERT_TRUE(backend_.WaitForAsked(1));
-  EXPECT_TRUE(backend_.asked(0).command.lease().text_only());
-  CallOutcome binary = api::LeasedOne("a", 7);
-  binary.result.mutable_lease()->mutable_tasks(0)->set_payload("\xff");
-  backend_.Answer(0, binary);
-  ASSERT_TRUE(backend_.WaitForAsked(2));
-  ASSERT_TRUE(backend_.asked(1).command.has_lease());
-  backend_.Answer(1, api::LeasedOne("b", 8));
-  EXPECT_EQ(Json::parse(listener.ReadReply(kPatience).value_or("{}"))["payload"]["task_id"], "b");
-  ASSERT_TRUE(backend_.WaitForAsked(3));
-  const storage::v1::Command back = backend_.asked(2).command;
-  ASSERT_EQ(back.release().leases_size(), 1);
-  EXPECT_EQ(back.release().leases(0).token(), 7U);
-}
-
 TEST_F(GatewayTest, ATaskAckEndsTheLeaseOfItsSourceAndIsNotAnswered) {
   Start();
   LineSocket client = Connect();

@@ -230,6 +230,7 @@ TEST_F(NodeTest, TheAgreedVersionIsTheStoresWhileAMemberIsUnheard) {
     replica::Options options;
     options.id = NodeId{1};
     options.members = {NodeId{1}, NodeId{2}, NodeId{3}};
+    options.oldest_apply_version = 1;
     replica::Recovered recovered;
     recovered.log.metadata.id = NodeId{1};
     recovered.log.metadata.incarnation = Incarnation{7};

@@ -38,7 +38,7 @@ constexpr Pin kPins[] = {
     {6, 0xd5731777e6e76295, 0x125d29daec5ef7a3, 0x896178248d6dd2e7, 0xadf845c48c9c7a8c},  // 0.3.0
     {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 0.4.0
     {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 0.5.0
-    {9, 0x8c2bf3018a8aa72f, 0xe8fb0b13f9a8af37, 0xc9c7d410e257772b, 0xb91f578ef067eed9},
+    {9, 0x8c2bf3018a8aa72f, 0xe8fb0b13f9a8af37, 0xc9c7d410e257772b, 0xb91f578ef067eed9},  // 0.6.0
     {0, 0x389971cb1546cb60, 0x617d58baff2b596e, 0xaf46f118574aba34, 0x3773a120b4c3fe75},
 };
 static_assert(std::size(kPins) == kApplyVersion + 1, "each apply version needs a pin");

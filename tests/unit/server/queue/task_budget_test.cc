@@ -91,7 +91,7 @@ TEST_F(TaskBudgetTest, OlderRulesHaveNoBudgetUntilABatchHasNamedTheNewOnes) {
   EXPECT_EQ(RunBy(kOlder, crowd).back().lease().tasks_size(), 1000);
   Tick();
   Restart();
-  EXPECT_TRUE(RunBy(kApplyVersionOldest, crowd).back().lease().put_off());
+  EXPECT_TRUE(RunBy(1, crowd).back().lease().put_off());
 }
 
 TEST_F(TaskBudgetTest, ASmallQueueIsSweptBeforeALargeOneThatWasPurgedEarlier) {

@@ -103,13 +103,13 @@ TEST_F(TaskQueueTest, ARefusalIsRememberedAlthoughTheRulesChange) {
   uint32_t call = 0;
   constexpr uint32_t kNewer = kApplyVersionKept - 1;  // the newest from which the version can fall
   run_by(kNewer, Enqueue({"a"}));
-  for (const uint32_t version : {kApplyVersionOldest, kNewer}) {
+  for (const uint32_t version : {1U, kNewer}) {
     Command refused = Enqueue({absl::StrCat("b", version)});
     refused.mutable_enqueue()->set_call(++call);
     run_by(kNewer, Pause(2 * call, false, true));
     EXPECT_THAT(Exceptions(run_by(version, refused)), ElementsAre(storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED));
     run_by(kNewer, Pause(2 * call + 1, false, false));
-    const uint32_t other = version == kNewer ? kApplyVersionOldest : kNewer;
+    const uint32_t other = version == kNewer ? 1 : kNewer;
     EXPECT_THAT(Exceptions(run_by(other, refused)), ElementsAre(storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED));
   }
 }

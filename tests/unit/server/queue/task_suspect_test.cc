@@ -191,7 +191,7 @@ TEST_F(TaskSuspect, OnlyCulpritsDieAmongManyOfThem) {
 
 TEST_F(TaskSuspect, OlderRulesHoldUntilABatchNamesTheNewOnesAndNeverAgain) {
   const auto run_old = [&](const Command& command) {
-    const Entry entry = log_.Append(EntryKind::kBatch, now_us_, BatchOf({command}, kApplyVersionOldest));
+    const Entry entry = log_.Append(EntryKind::kBatch, now_us_, BatchOf({command}, 1));
     return machine_->Apply(entry, Results::kWanted).results.at(0);
   };
   run_old(Enqueue({"a", "b"}));

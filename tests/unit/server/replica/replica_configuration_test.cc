@@ -57,7 +57,7 @@ class NomineeTest : public ::testing::Test {
     Step(Drained{});
   }
 
-  // Delivers a promise whose log ends at `last_index` and is fully committed.
+  // Delivers a promise whose log ends at `last_index`. Its sender takes the founders for the committed voters.
   void Promise(uint32_t node, LogIndex last_index, const std::vector<Member>& members, LogIndex configuration) {
     peer::v1::Envelope envelope;
     peer::v1::Promise& promise = *envelope.mutable_promise();
@@ -68,6 +68,7 @@ class NomineeTest : public ::testing::Test {
     promise.set_commit(last_index);
     promise.set_pages(1);
     promise.mutable_configuration()->set_index(configuration);
+    promise.mutable_configuration()->set_committed(configuration == 0);
     promise.mutable_configuration()->mutable_epoch()->set_node(configuration > 0 ? 4 : 0);
     for (const Member& member : members) {
       auto* stored = promise.mutable_configuration()->add_members();
@@ -134,14 +135,11 @@ TEST_F(NomineeTest, APromiseFromAReplacedDiskDoesNotCount) {
   EXPECT_TRUE(Chose());
 }
 
-TEST_F(NomineeTest, AnUnreadableConfigurationCountsNobody) {
+TEST_F(NomineeTest, AnUnreadableConfigurationNeedsAPromiseToSpare) {
   Nominate();
   Promise(1, 0, Formation(), 0);
   Promise(2, 7, {}, 6);
-  Promise(3, 7, {}, 6);
-  EXPECT_FALSE(Chose());
-  Promise(4, 7, AfterTheWipe(), 6);  // the same entry, but readable
-  EXPECT_FALSE(Chose()) << "the others must send their promises again";
+  EXPECT_FALSE(Chose()) << "it may have replaced any of the three disks";
   Promise(3, 7, {}, 6);
   EXPECT_TRUE(Chose());
 }

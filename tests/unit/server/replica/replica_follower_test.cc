@@ -1,7 +1,11 @@
-// Rule 8 for a follower that has copied a task state while its leader changed.
+// One follower, which gets its messages from the test.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <functional>
+#include <map>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -18,9 +22,10 @@ Incarnation DiskOf(NodeId node) { return Incarnation{ToInt(node) * 10}; }
 
 class Follower {
  public:
-  Follower() {
+  explicit Follower(uint32_t kept_version = queue::kApplyVersionOldest - 1) {
     Options options{.id = NodeId{3}};
     Recovered recovered;
+    recovered.kept_version = kept_version;
     recovered.log.metadata = {.id = NodeId{3}, .incarnation = DiskOf(NodeId{3}), .cluster_id = "c", .members = {}};
     for (const NodeId node : {NodeId{1}, NodeId{2}, NodeId{3}}) {
       options.members.push_back(node);
@@ -41,6 +46,8 @@ class Follower {
     for (const CopyState& copy : effects.copy) copy_wanted = copy.request;
     for (peer::v1::Envelope& envelope : effects.send) {
       if (envelope.has_sync_request()) asked_from = envelope.sync_request().base();
+      if (envelope.has_forward()) forwarded.push_back(envelope.forward().kind_case());
+      if (envelope.has_heartbeat()) sent_[NodeId{envelope.target()}] = envelope.heartbeat();
     }
   }
   void Deliver(NodeId from, peer::v1::Envelope envelope) {
@@ -50,15 +57,41 @@ class Follower {
     Step(PeerMessage{std::move(envelope)});
     Step(Drained{});
   }
+  // Makes the peer reachable, by an echo. The node of kFirst says that it leads.
+  void Hear(NodeId from, const std::string& version) {
+    peer::v1::Envelope envelope;
+    peer::v1::Heartbeat& beat = *envelope.mutable_heartbeat();
+    beat.set_role(from == kFirst.node ? peer::v1::ROLE_LEADER : peer::v1::ROLE_FOLLOWER);
+    ToWire(kFirst, beat.mutable_promised());
+    beat.set_quorum_connected(true);
+    beat.set_version(version);
+    beat.set_sequence(++beats_);
+    beat.set_echo_life(sent_.at(from).life());
+    beat.set_echo(sent_.at(from).sequence());
+    beat.set_direct_echo(beat.echo());
+    Deliver(from, std::move(envelope));
+  }
+  void SubmitEachKind() {
+    const absl::Time deadline = now_ + absl::Seconds(10);
+    Step(SubmitCommand{.ticket = 1, .command = "", .deadline = deadline});
+    Step(SubmitDequeue{.ticket = 2, .lease = {}, .wait_until = deadline, .deadline = deadline});
+    Step(SubmitRead{.ticket = 3, .deadline = deadline});
+    Step(SubmitTransfer{.ticket = 4, .target = NodeId{3}, .deadline = deadline});
+    Step(Drained{});
+  }
 
   std::optional<uint64_t> copy_wanted;
   std::optional<LogIndex> asked_from;  // the base of the newest SYNC_REQUEST
+  std::vector<peer::v1::Forward::KindCase> forwarded;
 
  private:
   std::optional<Replica> replica_;
   absl::Time now_ = absl::UnixEpoch() + absl::Hours(1);
+  std::map<NodeId, peer::v1::Heartbeat> sent_;  // the newest to each peer
+  uint64_t beats_ = 0;
 };
 
+// Rule 8, for a follower that has copied a task state while its leader changed.
 TEST(ReplicaFollower, AsksForMoreIfAPartEndsWhereItsCopyDoes) {
   std::vector<Entry> log;
   for (LogIndex index = 1; index <= 4; ++index) {
@@ -86,6 +119,40 @@ TEST(ReplicaFollower, AsksForMoreIfAPartEndsWhereItsCopyDoes) {
   sync.set_last_part(true);
   follower.Deliver(kSecond.node, envelope);
   EXPECT_EQ(follower.asked_from, 4U) << "nothing was written, so there is no sync to wait for";
+}
+
+using peer::v1::Forward;
+using ::testing::ElementsAre;
+
+// The calls come before the follower knows who leads.
+TEST(ReplicaFollower, CommandsWaitWhileAnOldLeaderMayNotHaveHeardANode) {
+  const std::vector<std::function<void(Follower*)>> cures = {
+      [](Follower* follower) { follower->Hear(NodeId{2}, "0.6.0"); },
+      [](Follower* follower) {
+        follower->Step(Applied{.state = {}, .results = {}, .hints = {}, .kept_version = queue::kApplyVersionOldest});
+      }};
+  for (const auto& cure : cures) {
+    Follower follower;
+    follower.Step(PeerDisconnected{NodeId{2}});
+    follower.SubmitEachKind();
+    follower.Hear(kFirst.node, "0.6.0");
+    EXPECT_THAT(std::exchange(follower.forwarded, {}), ElementsAre(Forward::kReadIndex, Forward::kTransfer));
+    follower.Step(PeerConnected{NodeId{2}, ""});
+    cure(&follower);
+    follower.Step(Drained{});
+    EXPECT_THAT(follower.forwarded, ElementsAre(Forward::kEnqueue, Forward::kDequeue));
+  }
+}
+
+TEST(ReplicaFollower, AnAbsentNodeHoldsNothingUpOnceTheLeaderOrTheStateHasTodaysRules) {
+  for (const bool kept : {false, true}) {
+    Follower follower(kept ? queue::kApplyVersionOldest : 0);
+    follower.Step(PeerDisconnected{NodeId{2}});
+    follower.SubmitEachKind();
+    follower.Hear(kFirst.node, kept ? "0.6.0" : "0.7.0");
+    EXPECT_THAT(follower.forwarded,
+                ElementsAre(Forward::kEnqueue, Forward::kDequeue, Forward::kReadIndex, Forward::kTransfer));
+  }
 }
 
 }  // namespace

@@ -383,6 +383,15 @@ TEST(ApiValidation, ThePageSizeIsLimited) {
   EXPECT_EQ(CheckListQueues(request, &page_size)->reason, "CONSISTENCY_INVALID");
 }
 
+TEST(ApiValidation, AListingWithAnUnknownFieldIsRefusedInsteadOfWidened) {
+  storage::v1::TaskQuery query;
+  v1::ListTasksRequest request;
+  ASSERT_TRUE(request.ParseFromString("\x38\x05"));  // the reserved field 7, with TASK_STATE_DEAD
+  const Refusal refusal = PlanListTasks(request, &query);
+  ASSERT_TRUE(refusal.has_value());
+  EXPECT_EQ(refusal->reason, "REQUEST_INVALID");
+}
+
 TEST(ApiValidation, ListedTasksAreFiltered) {
   storage::v1::TaskQuery query;
   v1::ListTasksRequest request;
@@ -586,6 +595,7 @@ TEST(ApiValidation, BadSettingsOfGroupsAreRefused) {
   EXPECT_EQ(reason("group: 'a' settings { rate { per_second: nan } }"), "RATE_OUT_OF_RANGE");
   EXPECT_EQ(reason("group: 'a' settings { rate { per_second: 1 burst: 1000001 } }"), "BURST_OUT_OF_RANGE");
   EXPECT_EQ(reason("group: 'a' settings { rate { burst: 5 } }"), "BURST_WITHOUT_RATE");
+  EXPECT_EQ(PlanText<v1::UpdateQueueRequest>("settings { rate { burst: 5 } }").reason, "BURST_WITHOUT_RATE");
   EXPECT_EQ(PlanText<v1::UpdateQueueRequest>("settings { rate_per_group { burst: 5 } }").reason, "BURST_WITHOUT_RATE");
   EXPECT_EQ(PlanText<v1::UpdateQueueRequest>("settings { rate_per_group { per_second: -1 } }").reason,
             "RATE_OUT_OF_RANGE");

@@ -70,20 +70,6 @@ TEST(Tracestate, ALongOneLosesLongEntriesFirstAndThenTheLastOnes) {
   EXPECT_EQ(FitTracestate("a=b" + std::string(1 << 20, ' ')), "a=b");
 }
 
-TEST(TraceRequests, AnOldMemberMakesOnlyTracedTasksFailAndClientsCanTellWhy) {
-  v1::EnqueueBatchRequest request;
-  request.add_tasks();
-  request.add_tasks()->set_traceparent(kTraceparent);
-  const api::ApiSettings settings = {.oldest_member = [] { return OldestMember{.node = NodeId{7}, .level = 2}; }};
-  api::EnqueuePlan plan;
-  EXPECT_FALSE(api::PlanEnqueueBatch(request, settings, absl::UnixEpoch(), &plan));
-  ASSERT_EQ(plan.refused.size(), 1U);
-  EXPECT_EQ(plan.refused[0].position, 1U);
-  EXPECT_EQ(plan.refused[0].error.code, grpc::StatusCode::FAILED_PRECONDITION);
-  EXPECT_EQ(plan.refused[0].error.reason, "UPGRADE_NEEDED");
-  EXPECT_THAT(plan.refused[0].error.metadata, Contains(Pair("feature", "traces")));
-}
-
 TEST(TraceContent, ATaskWithoutAContextHasNoByteMore) {
   std::string content;
   AppendContent({}, std::vector<HeaderView>{{"a", "b"}}, "payload", &content);

@@ -79,8 +79,6 @@ TEST(Cron, AQuestionMarkIsAnyDayAndLCountsFromTheEndOfTheMonth) {
   for (const char* wrong : {"? * * * *", "* L * * *", "* * * ? *", "* * * * L", "* * L-31 * *", "* * 5L * *"}) {
     EXPECT_FALSE(Cron::Parse(wrong).ok()) << wrong;
   }
-  for (const char* newer : {"0 6 ? * *", "0 6 L * *", "0 6 * * 5l"}) EXPECT_TRUE(Cron::Parse(newer)->has_letters());
-  for (const char* older : {"0 0-23 * jul *", "@daily"}) EXPECT_FALSE(Cron::Parse(older)->has_letters());
 }
 
 TEST(Cron, AllHoursMeanTheSameHoweverTheyAreWritten) {

@@ -67,7 +67,7 @@ TEST_F(Pacers, AHeartbeatPassesAMessageThatHasBegun) {
   EXPECT_TRUE(arrived_[1].SerializeAsString() == Entry(1 << 20).SerializeAsString());
 }
 
-TEST_F(Pacers, AnOlderPeerGetsWholeMessagesWithoutSendingReceipts) {
+TEST_F(Pacers, MessagesGoWholeUntilPacingIsEnabled) {
   Pacer pacer;
   for (int i = 0; i < 3; ++i) {
     pacer.Push(Entry(1 << 20));

@@ -97,9 +97,7 @@ class Recorder final : public PeerEvents {
   }
   bool IsVoter(NodeId /*id*/, Incarnation disk) const override { return disk == voting_disk.load(); }
   std::string ClusterId() const override { return cluster_id_; }
-  bool Resized() const override { return resized; }
 
-  std::atomic<bool> resized{false};
   std::atomic<Incarnation> voting_disk{Incarnation{0}};
 
   size_t Count(const std::string& event) {

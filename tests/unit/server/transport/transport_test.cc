@@ -180,7 +180,7 @@ TEST(Mesh, NodesWithOtherListsConnectIfTheyListEachOther) {
   EXPECT_TRUE(two.events.Await("connected 1"));
 }
 
-TEST(Handshake, AReleaseWithFixedMembersMustListExactlyTheVoters) {
+TEST(Handshake, AHelloNamesTheVotersAndTheListedNodes) {
   LocalIdentity local;
   local.self = NodeId{2};
   local.members = {NodeId{1}, NodeId{2}, NodeId{3}, NodeId{4}};
@@ -188,12 +188,6 @@ TEST(Handshake, AReleaseWithFixedMembersMustListExactlyTheVoters) {
   EXPECT_EQ(MakeHello(local, three, NodeId{1}).hello().members_size(), 3);
   EXPECT_EQ(MakeHello(local, three, NodeId{1}).hello().listed_size(), 4);
   EXPECT_EQ(MakeHello(local, {}, NodeId{1}).hello().members_size(), 4) << "while blank";
-  Envelope old = HelloOf(1, 2, 3);
-  old.mutable_hello()->clear_listed();
-  EXPECT_EQ(CheckHello(local, three, kNoNode, old), std::nullopt);
-  EXPECT_EQ(CheckHello(local, {.id = "c1", .voters = local.members}, kNoNode, old),
-            "node 1 is configured with members 1,2,3, node 2 has 1,2,3,4: before version 0.3.0 they must be the same, "
-            "so upgrade node 1 or correct the peers");
 }
 
 TEST(Mesh, TheAddressOfAnotherNodeIsRefused) {

@@ -49,13 +49,6 @@ TEST_F(SameId, ABlankNodeJoinsOnlyTheProcessAtTheListedAddress) {
   EXPECT_TRUE(one.events.Await("connected 2"));
 }
 
-TEST_F(SameId, ABlankNodeJoinsAReleaseThatCannotBeAsked) {
-  TestNode two(2, listed_, "");
-  HandDialer one(listed_[1]);
-  one.OpenAsNode1(2);
-  EXPECT_TRUE(two.events.Await("connected 1"));
-}
-
 TEST_F(SameId, ANodeOfAnotherClusterIsNoTwin) {
   TestNode one(1, listed_);
   TestNode two(2, listed_);
