@@ -14,7 +14,7 @@ const key = Buffer.from(secret[1], "base64");
 function isSigned(headers, body) {
   const {"webhook-id": id, "webhook-timestamp": time, "webhook-signature": signatures = ""} = headers;
   const right = Buffer.from("v1," + createHmac("sha256", key).update(`${id}.${time}.`).update(body).digest("base64"));
-  const offered = signatures.split(" ").map(text => Buffer.from(text));
+  const offered = String(signatures).split(" ").map(text => Buffer.from(text));
   const recent = Math.abs(Date.now() / 1000 - Number(time)) <= AGE_SECONDS_MAX;
   return recent && offered.some(one => one.length === right.length && timingSafeEqual(one, right));
 }
@@ -42,4 +42,7 @@ const server = createServer(async (request, response) => {
     response.writeHead(500).end();
   }
 });
-server.listen(process.env.PORT || 3000, "127.0.0.1", () => console.log(`http://127.0.0.1:${server.address().port}/`));
+server.listen(Number(process.env.PORT || 3000), "127.0.0.1", () => {
+  const {port} = /** @type {import("node:net").AddressInfo} */ (server.address());
+  console.log(`http://127.0.0.1:${port}/`);
+});

@@ -143,7 +143,7 @@ def run_shown_command(page, shell="sh"):
 
 
 def the_shown_command_changes_only_its_task(page, cluster):
-    ids = {"sh": ["--all", "-h", "--", "it's \"a\" $HOME `b`", " a  b ", "{}", "%%", "++", "list", ".."],
+    ids = {"sh": ["--all", "-h", "--", "it's \"a\" $HOME `b`", " a  b ", "{}", "%%", "++", "list", "..", "[a,b]"],
            "zsh": ["=ls"], "fish": ["a\\' b\\"]}
     for kept in ("a", "b"):
         cluster.fila("enqueue", "--queue", "odd", "--task-id", kept, "x")
@@ -155,11 +155,6 @@ def the_shown_command_changes_only_its_task(page, cluster):
             run_shown_command(page, shell)
             page.wait_for("It was cancelled", ".why")
             assert counts_of(cluster, "odd")["ready"] == 2, name
-    cluster.fila("enqueue", "--queue", "odd", "--task-id=[a,b]", "x")
-    page.open(task_route("odd", "[a,b]"))
-    page.click("Cancel task")
-    page.wait_for('"task_ids":["[a,b]"]', "dialog pre")
-    assert "task cancel" not in page.text("dialog"), "fila can read this id as a list"
 
 
 def a_filter_lists_what_it_cancels(page, cluster):

@@ -43,7 +43,7 @@ def a_group_is_limited_paused_and_reset(page, cluster):
     assert own() == {"rate": {"per_second": 0.5, "burst": 7, "default_burst": False}, "max_leased": 0}, own()
     fill(page, burst="8")
     confirm(page, "Save")
-    page.wait_for("1 task; own rate: 0.5 per second, in bursts of up to 8; own limit: none", ".restricted")
+    page.wait_for("1 task; own rate: 30 per minute, in bursts of up to 8; own limit: none", ".restricted")
     page.click("Pause", ".restricted button")
     confirm(page, "Pause")
     wait_for_lines(page, ".restricted .tag", "paused")
@@ -82,6 +82,12 @@ def low_rates_are_edited_without_damage(page, cluster):
     fill(page, rate="1/day")
     confirm(page, "Save")
     wait_for_lines(page, ".restricted li small", "0 tasks; own rate: 1 per day")
+    cluster.fila("group", "update", "rare", "ana", "--rate", "50", "--burst", "5")  # chosen, though it is the default
+    page.open("queues/rare?group=ana")
+    page.wait_for("own rate: 50 per second", ".restricted")
+    page.click("Change limits")
+    fill(page, rate="60")
+    assert shown_command().endswith("--rate 60 --burst 5"), shown_command()
 
 
 def a_ttl_reaches_waiting_tasks_on_request(page, cluster):

@@ -127,7 +127,7 @@ def a_node_that_was_cut_off_is_no_outage(page, _):
     assert merged(alone, state()) == []
     assert merged(alone, state(("01:30", 0.5, 2))) == [("01:30", 0.5)]
     assert merged(alone, state() | {"outages_since": "2026-01-01T00:01:59Z"}) == [("01:00", 60)], "it was down"
-    assert merged(alone, {"outages": []}) == [("01:00", 60)], "a node of an older version can't tell"
+    assert merged(alone, {"outages": []}) == [("01:00", 60)], "a node that never had a leader can't tell"
     thawed = state(("01:05.020", 0, 2), ("01:00", 5, 3))
     assert merged(thawed, state(("01:00", 5.5, 2))) == [("01:00", 5.02)], "its old leader did not take over"
     assert merged(state(("01:00", None, 0)), state(("05:00", None, 0))) == [("05:00", None)]

@@ -18,7 +18,7 @@ ORDERS, RENEWALS = numbered("order", 20), numbered("renewal", 30)
 NO_HEALTH = """
     const real = fetch;
     window.fetch = async (url, how) =>
-        (url.pathname === "/v1/health" ? new Response("", {status: 404}) : real(url, how));"""
+        (url.pathname === "/v1/health" ? new Response("", {status: 503}) : real(url, how));"""
 FILL_DISK = """
     const [done] = arguments;
     import("./cluster.js").then(({stateOf}) => done(stateOf(2) && Object.assign(stateOf(2), {disk_free: 1})));"""
@@ -238,15 +238,6 @@ def the_charts_reach_back_a_day(page, cluster):
     page.wait_for("but only reach back to", "main")
 
 
-def an_older_node_is_not_called_all_right(page, _):
-    with on(page, Cluster((1,))) as (page, _):
-        page.open()
-        page.wait_for("Everything is all right", "h1")
-        page.browser.execute_script(NO_HEALTH)
-        page.wait_for("older than 0.6.0", ".verdict")
-        assert "all right" not in page.text()
-
-
 def an_open_tab_does_not_repeat_what_is_refused(page, _):
     callers = caller("all", "all", admin=["*"]), caller("us", "us", admin=["a"])
     with on(page, Cluster((1,)).guard("all", *callers)) as (page, cluster):
@@ -268,6 +259,7 @@ def failing_nodes_show_without_a_judgement(page, _):
         page.open()
         page.browser.execute_script(NO_HEALTH)
         page.wait_for("health is not known", "h1")
+        assert "all right" not in page.text()
         cluster.kill(2)
         page.wait_for("Node 2 is down", "h1")
         cluster.kill(3)
@@ -286,6 +278,5 @@ TESTS = (three_clicks_retry_a_failing_queue, three_clicks_retry_a_cause_in_many_
          run_all_warns_of_scheduled_tasks, the_retries_of_one_cause_are_run_or_cancelled,
          a_redrive_everywhere_keeps_to_what_was_shown, a_partial_count_says_so_and_reaches_all_tasks,
          a_span_is_chosen_or_refused, a_task_is_found_by_its_id, a_schedule_shows_how_its_last_run_ended,
-         the_charts_reach_back_a_day, an_older_node_is_not_called_all_right,
-         an_open_tab_does_not_repeat_what_is_refused, failing_nodes_show_without_a_judgement,
-         another_nodes_full_disk_reaches_the_headline)
+         the_charts_reach_back_a_day, an_open_tab_does_not_repeat_what_is_refused,
+         failing_nodes_show_without_a_judgement, another_nodes_full_disk_reaches_the_headline)

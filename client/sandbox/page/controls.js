@@ -4,11 +4,12 @@ import {el} from "../dom.js";
 
 import {say} from "./language.js";
 import {press} from "./presses.js";
-import {act, sandbox} from "./sandbox.js";
+import {act, stateNow} from "./sandbox.js";
 import {askToWipe} from "./wipe.js";
 
 // `name` is as in presses.js. `more` follows the label.
-function button(name, action, properties, more) {
+/** @type {(name: string, action: box.Action, properties?: object, more?: string) => Content} */
+function button(name, action, properties = {}, more = "") {
   const key = name.split(".")[1];
   const run = () => act(press(name, action.node ? [action.node] : action.between), action);
   const onclick = action.do === "wipe" ? () => askToWipe(run) : run;
@@ -16,8 +17,9 @@ function button(name, action, properties, more) {
 }
 
 // For a node's card.
+/** @type {(id: number) => Content} */
 export function nodeTools(id) {
-  const {state, url} = sandbox.state.nodes.find((node) => node.id === id);
+  const {state, url} = stateNow().nodes.find((node) => node.id === id) ?? {};
   const start = {do: "start", node: id};
   return el("p", {class: "tools"},
       state === "down" ? button("node.restart", start, {class: "main"}) : button("node.kill", {do: "kill", node: id}),
@@ -28,16 +30,22 @@ export function nodeTools(id) {
           el("a", {href: url, target: "_blank", title: say("page_means"), "aria-label": say("page_means")}, "↗"));
 }
 
-// One of several values. `actionOf` makes the action for a value.
+/** @typedef {(value: string) => box.Action} ActionOf */
+
+// One of several values.
+/** @type {(place: string, name: string, values: string[], chosen: string, actionOf: ActionOf) => Content} */
 function choice(place, name, values, chosen, actionOf) {
   return el("span", {class: "choice", role: "group", "aria-label": name}, name && el("b", {}, name),
       values.map((value) => button(
                      `${place}.${value}`, actionOf(value), {class: value, "aria-pressed": String(value === chosen)})));
 }
 
+/** @type {(key: string, ...content: Content[]) => Content} */
 const row = (key, ...content) => el("div", {class: `row ${key}`}, el("h2", {}, say(key)), el("div", {}, content));
 
+/** @type {(state: box.State) => Content} */
 export function panel({links, mutex_mode: mode, steady, workers}) {
+  /** @type {(link: box.Link) => Content} */
   const linkChoice = ({between, state}) => choice(
       "link", between.join("–"), ["works", "slow", "cut"], state, (wanted) => ({do: "link", between, state: wanted}));
   return [

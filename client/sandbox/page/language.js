@@ -18,8 +18,10 @@ setTranslation(current().diagram);
 
 export const language = () => current().code;
 export const otherLanguage = () => LANGUAGES[Number(!isPortuguese)];
+/** @type {() => Named<unknown> & {tour: Named<StepWords>}} */
 export const words = () => current().words;
-export const say = (key, values) => fill(words()[key], values);
+/** @type {(key: string, values?: Named<unknown>) => string} */
+export const say = (key, values) => fill(/** @type {string} */ (words()[key]), values);
 
 export function switchLanguage() {
   isPortuguese = !isPortuguese;

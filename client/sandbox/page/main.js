@@ -15,7 +15,7 @@ const forever = new AbortController().signal;
 
 // As a NodeSource.
 const source = {
-  feed: (view) => watch((events) => view.add(events, false), forever),
+  feed: (/** @type {ProtocolView} */ view) => watch((events) => view.add(events, false), forever),
   lanes: () => (sandbox.state?.nodes ?? []).map(({id, state, leader}) => ({
     id,
     up: state === "up",
@@ -32,9 +32,10 @@ const controls = el("section", {class: "panel"});
 const guide = el("section", {class: "tour"});
 view.stage.prepend(view.controls);
 // People who press a button want to see its effect.
-for (const part of [view.cards, controls])
-  part.addEventListener("click", ({target}) => target.closest("button") && view.pause(false));
-document.getElementById("sandbox").append(el("div", {class: "bench"}, view.stage, controls),
+/** @type {(event: EventOf<Element>) => unknown} */
+const goLive = ({target}) => target.closest("button") && view.pause(false);
+for (const part of [view.cards, controls]) part.addEventListener("click", goLive);
+document.getElementById("sandbox")?.append(el("div", {class: "bench"}, view.stage, controls),
     el("div", {class: "side"}, guide, el("div", {class: "told"}, view.aside, view.list)));
 
 function draw() {

@@ -118,8 +118,9 @@ const OF_EVENTS = {
 };
 
 // In meanings.js, the texts come after the algorithm and the rule.
+/** @type {(english: Named<(string|number)[]>, portuguese: Named<string|string[]>) => [string, string][]} */
 const pair = (english, portuguese) => Object.entries(portuguese).flatMap(([name,
-  texts]) => [texts].flat().map((text, i) => [english[name][2 + i], text]));
+  texts]) => [texts].flat().map((text, i) => /** @type {[string, string]} */ ([english[name][2 + i], text])));
 
 // [English, Portuguese] for each text.
 export const MEANINGS = [...pair(MESSAGES, OF_MESSAGES), ...pair(EVENTS, OF_EVENTS)];

@@ -4,17 +4,19 @@
 import {fill} from "../translation.js";
 
 import {words} from "./language.js";
-import {sandbox} from "./sandbox.js";
+import {stateNow} from "./sandbox.js";
 
 // The action that records a press. `nodes`: the node, or both ends of the link, that the button belongs to.
+/** @type {(name: string, nodes?: number[]) => box.Action} */
 export const press = (name, nodes = []) => ({do: "press", button: name, nodes});
 
 // A row for the protocol view's list.
+/** @type {(press: box.Press) => {when: number, where: string, label: string}} */
 export function rowOf({time_ms: when, button, nodes}) {
   const [place, key, move] = button.split(".");
-  const texts =
-      place === "tour" ? [words().in_tour, words().tour[key]?.moves?.[move]?.[0]] : [words()[place], words()[key]];
-  const values = {nodes: nodes.join("–"), top: sandbox.state.nodes.length};
+  const texts = place === "tour" ? [words().in_tour, words().tour[key]?.moves?.[Number(move)]?.[0]]
+                                 : [words()[place], words()[key]];
+  const values = {nodes: nodes.join("–"), top: stateNow().nodes.length};
   const [where, label] = texts.map((text) => (typeof text === "string" ? fill(text, values) : button));
   return {when, where, label};
 }

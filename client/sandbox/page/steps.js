@@ -6,10 +6,13 @@ import {SHOWN_AT_FIRST} from "../protocol.js";
 
 const SLOW_CLOCK_MILLISECONDS = 50;
 
+/** @type {(action: string, ids: number[]) => box.Action[]} */
 const each = (action, ids) => ids.map((node) => ({do: action, node}));
+/** @type {(step: string, task?: string) => (item: Item) => boolean} */
 const isStep = (step, task) => ({fields}) => fields.step === step && (!task || fields.task_id === task);
 
 // Breaks the leader with this action, and shows the election of another one.
+/** @type {(scene: Scene, action: string) => Promise<void>} */
 async function depose(scene, action) {
   await heal(scene);
   await scene.mark();
@@ -19,6 +22,7 @@ async function depose(scene, action) {
   scene.view.showLastElection();
 }
 
+/** @type {(scene: Scene) => Promise<void>} */
 async function heal(scene) {
   scene.live(SHOWN_AT_FIRST);
   await scene.act({do: "heal"});
@@ -27,21 +31,27 @@ async function heal(scene) {
 }
 
 // An event at which one node holds the critical section, and another one waits for it.
+/** @type {(scene: Scene) => Item|undefined} */
 function contest({view: {history}, ids, known}) {
+  /** @type {(item: Item) => unknown[]} */
   const sections = ({at}) => ids.map((id) => history.states.sectionOf(id, at));
+  /** @type {(item: Item) => boolean} */
   const isNews = (item) => !known.has(item) && !item.fields.call && item.name !== "release_cs";
   return history.visible.find(
       (item) => isNews(item) && ["held", "wanted"].every((one) => sections(item).includes(one)));
 }
 
 // Cuts the link between node 1 and the leader, and waits for the detour.
+/** @type {(scene: Scene) => Promise<void>} */
 async function cut(scene) {
   await scene.act(...each("start", scene.ids), {do: "link", between: [1, scene.top], state: "cut"});
+  /** @type {(item: Item) => boolean} */
   const isRoute = ({name, node, fields}) => name === "route" && node === 1 && Number(fields.target) === scene.top;
   await scene.until(() => Number(scene.view.history.items.findLast(isRoute)?.fields.via ?? scene.top) !== scene.top);
   await scene.settled();
 }
 
+/** @type {Named<Step>} */
 export const STEPS = {
   election: {moves: [(scene) => scene.view.showLastElection()]},
   commit: {
@@ -50,7 +60,7 @@ export const STEPS = {
       async (scene) => {
         await heal(scene);
         await scene.act(...each("freeze", scene.ids.slice(0, -1)), {do: "send", count: 1, node: scene.top});
-        await scene.until(({nodes, tally}) => !nodes.at(-1).leader && tally.unconfirmed);
+        await scene.until(({nodes, tally}) => !nodes.at(-1)?.leader && tally.unconfirmed);
       },
       heal,
     ],
@@ -147,12 +157,13 @@ export const STEPS = {
     moves: [async (scene) => {
       scene.live(["mutex"]);
       // A write takes so little time that two of them don't always meet.
-      while (!contest(scene)) {
+      let met;
+      while (!(met = contest(scene))) {
         const tasks = await scene.act(...scene.ids.map((node) => ({do: "send", count: 2, node})));
         await scene.confirmed();
         await scene.saw("task_step", isStep("added", tasks.at(-1)));
       }
-      scene.point(contest(scene));
+      scene.point(met);
     }],
   },
   loss: {

@@ -6,11 +6,14 @@ import {language, say} from "./language.js";
 import {press} from "./presses.js";
 import {act} from "./sandbox.js";
 
+/** @type {box.Counter[]} */
 const SHOWN = ["confirmed", "done", "waiting", "repeated", "lost"];
 
 const reset = () => act(press("tally.reset"), {do: "reset"});
 
+/** @type {(counts: box.Tally) => Content} */
 export function tally(counts) {
+  /** @type {(key: box.Counter) => Content} */
   const figure = (key) => el("div", {class: `${key} ${counts[key] ? "some" : ""}`, title: say(`${key}_means`)},
       el("dt", {}, say(key)), el("dd", {}, counts[key].toLocaleString(language())));
   const notes = [

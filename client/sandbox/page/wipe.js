@@ -6,6 +6,7 @@ import {el} from "../dom.js";
 import {say} from "./language.js";
 
 // Calls `wipe` if the reader agrees. Enter and Escape cancel.
+/** @type {(wipe: () => void) => void} */
 export function askToWipe(wipe) {
   openDialog(el("dialog", {"aria-labelledby": "question"},
       el("form", {method: "dialog"}, el("h2", {id: "question"}, `${say("wipe")}?`), el("p", {}, say("wipe_warning")),

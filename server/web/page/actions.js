@@ -187,15 +187,13 @@ function questionFor(kind, queue, chosen, which) {
   const {id} = chosen;
   const runsRetries = kind === "run" && areRetries(chosen.filter?.states);
   const words = [...command, queue, ...wordsFor(kind, chosen)];
-  // `fila task` of version 0.1.0 reads the id "[a,b]" as the two ids a and b.
-  const misread = kind !== "redrive" && id?.startsWith("[") && id.endsWith("]");
   const request = {queue, ...selection(kind, id ? {task_ids: [id]} : chosen)};
   return {
     title: `${verb} ${which}?`,
     text: runsRetries ? ofRetries : text,
     verb: labelOf(kind, id ? "the task" : "the tasks"),
     danger,
-    fila: misread ? null : words,
+    fila: words,
     grpcurl: [`AdminService/${method}`, request],
     count: async (progress, signal) => {
       const total = await changeAll(kind, queue, chosen, true, soFar(progress), signal);
@@ -219,7 +217,7 @@ export const runRetries = (queue, filter) =>
     changeTasks("run", queue, {filter: inState(filter, "retrying")}, allThatMatch("retries", filter));
 
 // After an outage, people come here for the retries, and would also run tomorrow's tasks. The last parameter is the
-// queue's GetQueueStatsResponse, which has no count of retries during an upgrade.
+// queue's GetQueueStatsResponse, which has no count of retries while the nodes count those in converted data.
 export function runDelayed(queue, filter, {delayed = 0, retrying_delayed: retries}) {
   const question = {
     ...questionFor("run", queue, {filter}, allThatMatch("delayed tasks", filter)),

@@ -14,22 +14,26 @@ import {spanForm, spanOf} from "./time_span.js";
 const REFRESH_MILLISECONDS = 60_000;  // a node reads up to 100,000 tasks for this
 const WORKERS_MILLISECONDS = 5_000;   // a retry counts until a worker has finished it
 const QUEUES_NAMED = 3;
-const REFUSALS = {
-  403: "To see why tasks failed, you need the permission admin for their queues.",
-  404: "The node that answers is older than 0.6.0, and can't list failures.",
-};
+const DENIED = "To see why tasks failed, you need the permission admin for their queues.";
 
-const tasksOf = ({dead = 0, retrying = 0}) => Number(dead) + Number(retrying);
+/** @typedef {{list: api.Failures, minutes: Timed<api.Minute>[], span: api.Span, time: number}} Shown */
+/** @typedef {(kind: "run"|"redrive", failure: api.Failure, span: api.Span) => Promise<void>} Change */
+
+/** @type {(failed: api.Failed) => number} */
+const tasksOf = ({dead, retrying}) => Number(dead) + Number(retrying);
 
 // "2 retries and 1 dead letter"
+/** @type {(failed: api.Failed) => string} */
 function both({dead, retrying}) {
   const parts =
       [Number(retrying) && counted(retrying, "retry", "retries"), Number(dead) && counted(dead, "dead letter")];
   return parts.filter(Boolean).join(" and ");
 }
 
+/** @type {(failure: api.Failure) => Content} */
 function where(failure) {
   const {kind: cause, queues, total_queues: total} = failure;
+  /** @type {(part: api.QueueFailures, i: number) => Content} */
   const link = (part, i) => {
     const query = new URLSearchParams({state: Number(part.retrying) ? "retrying" : "dead", cause});
     return [
@@ -41,14 +45,17 @@ function where(failure) {
       total > queues.length && ` and ${counted(total - queues.length, "more queue")}`);
 }
 
+/** @type {(failure: api.Failure, change: (kind: "run"|"redrive") => void) => Content} */
 function row(failure, change) {
-  const button = (kind, label) => el("button", {onclick: () => change(kind, failure)}, label);
+  /** @type {(kind: "run"|"redrive", label: string) => Content} */
+  const button = (kind, label) => el("button", {onclick: () => change(kind)}, label);
   return el("li", {"data-key": failure.kind}, el("b", {class: "number"}, count(tasksOf(failure))),
       causeText({...failure, tasks: tasksOf(failure)}, failure.example_queue, where(failure)),
       el("span", {class: "act"}, Number(failure.retrying) > 0 && button("run", "Run retries"), " ",
           Number(failure.dead) > 0 && button("redrive", "Redrive")));
 }
 
+/** @type {(list: api.Failures) => Content} */
 function partial({incomplete_queues: names = [], queues_left_out: leftOut}) {
   const more = names.length > QUEUES_NAMED ? ` and ${counted(names.length - QUEUES_NAMED, "more queue")}` : "";
   return el("p", {class: "caution", "data-key": "partial"}, "Only a part was counted.",
@@ -56,6 +63,7 @@ function partial({incomplete_queues: names = [], queues_left_out: leftOut}) {
       leftOut && " Some queues were not searched.");
 }
 
+/** @type {(minutes: Timed<api.Minute>[], span: api.Span) => string} */
 function attemptsText(minutes, {ended_from: from, ended_before: to}) {
   const known = failedAttempts(minutes, from ? Date.parse(from) : 0, to ? Date.parse(to) : Infinity);
   if (!known) return "";
@@ -63,12 +71,14 @@ function attemptsText(minutes, {ended_from: from, ended_before: to}) {
       known.since ? `, but only reach back to ${moment(known.since)}` : ""}.`;
 }
 
+/** @type {(shown: Shown, change: Change) => Content} */
 function table({list, minutes, span}, change) {
   const {failures = []} = list;
   const others = failures.reduce((rest, failure) => rest - tasksOf(failure), tasksOf(list));
   return [
     list.incomplete && partial(list),
-    el("ul", {class: "failures", "data-key": "failures"}, failures.map((failure) => row(failure, change))),
+    el("ul", {class: "failures", "data-key": "failures"},
+        failures.map((failure) => row(failure, (kind) => change(kind, failure, span)))),
     others > 0 && el("p", {class: "empty"}, `Not shown: ${counted(others, "task")} with rarer causes.`),
     el("p", {class: "empty"}, "Tasks that have since succeeded or were cancelled are not listed.",
         hasToken() && " Neither are queues for which you lack the permission admin.", attemptsText(minutes, span)),
@@ -76,13 +86,18 @@ function table({list, minutes, span}, change) {
 }
 
 class FailuresView {
-  #shown;  // { list, minutes, span, time }
+  /** @type {Shown|undefined} */
+  #shown;
+  /** @type {Problem|null|undefined} */
   #problem;
   #reading = true;
   #changed = false;  // the next read must show what the reader has done
 
+  /** @param {HTMLElement} main @param {URLSearchParams} query @param {AbortSignal} signal */
   constructor(main, query, signal) {
-    Object.assign(this, {main, query, signal});
+    this.main = main;
+    this.query = query;
+    this.signal = signal;
     this.refresh = repeat(() => this.#read(), REFRESH_MILLISECONDS, signal);
   }
 
@@ -104,8 +119,9 @@ class FailuresView {
     this.#draw();
   }
 
-  async #change(kind, failure) {
-    const done = await changeEverywhere(kind, failure, this.#shown.span);
+  /** @type {Change} */
+  async #change(kind, failure, span) {
+    const done = await changeEverywhere(kind, failure, span);
     this.#changed = true;  // also after an error, a part can be done
     this.refresh();
     if (done) setTimeout(this.refresh, WORKERS_MILLISECONDS);
@@ -119,18 +135,20 @@ class FailuresView {
 
   #draw() {
     if (this.signal.aborted) return;
-    const refusal = REFUSALS[this.#problem?.http];
+    const denied = this.#problem?.http === 403;
     render(this.main,
         el("header", {class: "title"}, el("h1", {}, "Failures"),
             el("p", {class: "summary", role: "status"}, this.#summary()),
             el("button", {onclick: () => this.refresh()}, "Count again")),
         spanForm(this.query, (query) => (location.hash = `#/failures?${query}`)),
         this.#problem &&
-            el("p", {class: refusal ? "empty" : "problem", "data-key": "problem"}, refusal ?? this.#problem.message),
-        this.#shown && table(this.#shown, (kind, failure) => this.#change(kind, failure)));
+            el("p", {class: denied ? "empty" : "problem", "data-key": "problem"},
+                denied ? DENIED : this.#problem.message),
+        this.#shown && table(this.#shown, (kind, failure, span) => this.#change(kind, failure, span)));
   }
 }
 
+/** @type {View<{query: URLSearchParams}>} */
 export const allFailures = {
   title: "Failures",
   show: (main, {query}, signal) => new FailuresView(main, query, signal),

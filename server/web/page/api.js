@@ -9,9 +9,7 @@ export class Refused extends Error {
   constructor(http, status) {
     super(status.message || `HTTP ${http}`);
     this.http = http;
-    const info = status.details?.find((detail) => detail.reason);
-    this.reason = info?.reason;
-    this.metadata = info?.metadata ?? {};
+    this.reason = status.details?.find((detail) => detail.reason)?.reason;
   }
 }
 
@@ -75,8 +73,6 @@ function address(node, path, query = {}) {
     for (const one of [value].flat())
       if (one !== undefined) url.searchParams.append(name, one);
   }
-  // Nodes of version 0.1.0 take a plus sign for itself.
-  url.search = url.search.replaceAll("+", "%20");
   return url;
 }
 

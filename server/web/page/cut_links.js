@@ -7,7 +7,13 @@ const CROSS_PIXELS = 4;
 const TINT_ALPHA = 0.09;
 const SQUEEZE_MAX = 1.5;
 
+/** @typedef {(along: number, across: number) => Point} ToPoint */
+/** @typedef {{start: number, end: number, links: number[][]}} Period */
+/** @typedef {{lanes: Map<number, number>, down: boolean, labelAt: number, color: string}} Layout */
+
+/** @type {(context: CanvasRenderingContext2D, point: ToPoint, along: number, ends: number[], cross: number) => void} */
 function drawLink(context, point, along, [one, other], cross) {
+  /** @type {(dash: number[], from: Point, to: Point) => void} */
   const line = (dash, from, to) => {
     context.setLineDash(dash);
     context.beginPath();
@@ -23,7 +29,9 @@ function drawLink(context, point, along, [one, other], cross) {
 
 // `start`, `end`: in pixels along the time. `links`: pairs of ids, the lower one first. `lanes`: id → where its line
 // is. `down`: whether time runs down. `labelAt`: where the words stand, across. Returns where they end.
+/** @type {(context: CanvasRenderingContext2D, period: Period, layout: Layout) => number} */
 export function drawCut(context, {start, end, links}, {lanes, down, labelAt, color}) {
+  /** @type {ToPoint} */
   const point = (along, across) => (down ? [across, along] : [along, across]);
   const [first, second] = lanes.values();
   context.save();
@@ -34,7 +42,7 @@ export function drawCut(context, {start, end, links}, {lanes, down, labelAt, col
   context.globalAlpha = 1;
   const apart = Math.min(APART_PIXELS, (end - start) / links.length);
   links.forEach((link, i) => {
-    const ends = link.map((id) => lanes.get(id));
+    const ends = link.map((id) => lanes.get(id) ?? NaN);
     drawLink(context, point, start + i * apart, ends, ends[0] + (second - first) / 2);
   });
   const names = links.map((link) => link.join("–")).join(", ");

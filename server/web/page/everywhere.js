@@ -9,16 +9,22 @@ import {inState} from "./task_filter.js";
 const READ_MILLISECONDS = 35_000;
 const ERRORS_SHOWN = 3;
 
+/** @typedef {{queues: Set<string>, caution: string, sentence: string}} Plan */
+/** @typedef {(text: string) => void} Progress */
+
+/** @type {(query: object, signal: AbortSignal) => Promise<api.Failures>} */
 export const listFailures = (query, signal) =>
     call("GET", "/v1/failures", {query, signal, milliseconds: READ_MILLISECONDS});
 
 // Tasks that die after the reader has looked stay dead, and so do redriven ones that die again.
+/** @type {(span: api.Span, failure: api.Failure) => api.Span} */
 function untilLast(span, {last_time: last}) {
   const end = new Date(Date.parse(last) + 1).toISOString();
-  return span.ended_before < end ? span : {...span, ended_before: end};
+  return span.ended_before && span.ended_before < end ? span : {...span, ended_before: end};
 }
 
 // The queues to change, and a sentence about them.
+/** @type {(state: keyof api.Failed, chosen: object, signal: AbortSignal) => Promise<Plan>} */
 async function plan(state, chosen, signal) {
   const {failures: [found] = [], incomplete_queues: unread = [], queues_left_out: leftOut} =
       await listFailures(chosen, signal);
@@ -32,8 +38,10 @@ async function plan(state, chosen, signal) {
 }
 
 // Goes on after a queue's error, and then throws one that also says what was done.
+/** @type {(kind: string, plan: Plan, filter: object, progress: Progress, signal: AbortSignal) => Promise<string>} */
 async function changeEach(kind, {queues, caution}, filter, progress, signal) {
   const changed = new Set();
+  /** @type {string[]} */
   const errors = [];
   let total = 0;
   const outcome = () => {
@@ -44,13 +52,14 @@ async function changeEach(kind, {queues, caution}, filter, progress, signal) {
   };
   for (const queue of queues) {
     const before = total;
+    /** @type {(tasks: number) => void} */
     const onPage = (tasks) => {
       total = before + tasks;
       if (tasks) changed.add(queue);
       progress(`So far: ${outcome()}`);
     };
     try {
-      await changeAll(kind, queue, {filter}, false, onPage, signal);
+      await changeAll(kind, queue, {id: undefined, filter}, false, onPage, signal);
     } catch (error) {
       errors.push(`${queue}: ${error.message}`);
       progress(`So far: ${outcome()}`);
@@ -61,13 +70,15 @@ async function changeEach(kind, {queues, caution}, filter, progress, signal) {
   return outcome() + caution;
 }
 
-// `kind` is "redrive" or "run". `failure` is a Failure of the API, which was read for `span`.
+// `failure` was read for `span`.
+/** @type {(kind: "run"|"redrive", failure: api.Failure, span: api.Span) => Promise<boolean>} */
 export function changeEverywhere(kind, failure, span) {
   const {verb, text} = CHANGES[kind];
   const dead = kind === "redrive";
   const state = dead ? "dead" : "retrying";
   const chosen = {cause: failure.kind, ...(dead ? untilLast(span, failure) : span)};
   const {cause, ended_from: from, ended_before: before} = chosen;
+  /** @type {Plan} */
   let planned;
   return ask({
     title: `${verb} the ${dead ? "dead letters" : "retries"} with this cause in all queues?`,
@@ -75,10 +86,12 @@ export function changeEverywhere(kind, failure, span) {
     text: dead ? text : CHANGES.run.ofRetries,
     verb,
     fila: ["failure", kind, cause, ...(from ? ["--since", from] : []), ...(before ? ["--until", before] : [])],
+    /** @type {(progress: Progress, signal: AbortSignal) => Promise<string>} */
     count: async (_, signal) => {
       planned = await plan(state, chosen, signal);
       return planned.sentence;
     },
+    /** @type {(progress: Progress, signal: AbortSignal) => Promise<string>} */
     run: (progress, signal) => changeEach(kind, planned, inState(chosen, state), progress, signal),
   });
 }

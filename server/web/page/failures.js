@@ -27,18 +27,13 @@ export function reasonOf(attempt) {
   return ENDS[attempt.end] || attempt.reason || "The worker gave no reason";
 }
 
-// Returns a ListCausesResponse with the state and filter that it is for, or null if the node is older than 0.4.0.
+// Returns a ListCausesResponse with the state and filter that it is for.
 export async function readFailures(queue, {state, filter: chosen, maxCauses}, signal) {
   const filter = {...chosen};
   delete filter.cause;
-  try {
-    const parameters = parametersOf(state === "dead" ? filter : inState(filter, state));
-    const query = {...parameters, max_causes: maxCauses, max_tasks: COUNTED_TASKS_MAX};
-    return {causes: [], ...await read(queuePath(queue, "/causes"), query, signal), state, filter};
-  } catch (error) {
-    if (error.http === 404) return null;
-    throw error;
-  }
+  const parameters = parametersOf(state === "dead" ? filter : inState(filter, state));
+  const query = {...parameters, max_causes: maxCauses, max_tasks: COUNTED_TASKS_MAX};
+  return {causes: [], ...await read(queuePath(queue, "/causes"), query, signal), state, filter};
 }
 
 function times({first_time: first, last_time: last}) {

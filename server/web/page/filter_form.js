@@ -9,10 +9,15 @@ const PERIODS = new Map([
   ["30d", "In the last 30 days"]
 ]);
 
+/** @typedef {(name: string, text: string) => void} Choose */
+
+/** @type {(label: string, properties: Named<unknown>) => Content} */
 const field = (label, properties) =>
     el("label", {"data-key": properties.name}, label, el("input", {autocomplete: "off", ...properties}));
 
+/** @type {(queue: string) => Content} */
 function idOpener(queue) {
+  /** @type {(event: EventOf<HTMLInputElement>) => void} */
   const onchange = ({target: {value}}) => {
     if (value.trim()) location.hash = taskAddress(queue, value.trim());
   };
@@ -20,17 +25,23 @@ function idOpener(queue) {
 }
 
 // The address can have a period that is not on offer.
+/** @type {(chosen: string, choose: Choose) => Content} */
 function periodField(chosen, choose) {
+  /** @type {(value: string) => Content} */
   const option = (value) =>
       el("option", {value, selected: value === chosen}, PERIODS.get(value) ?? `In the last ${value}`);
+  /** @type {(event: EventOf<HTMLSelectElement>) => void} */
+  const onchange = ({target}) => choose("within", target.value);
   return el("label", {"data-key": "within"}, "Ended",
-      el("select", {name: "within", onchange: ({target}) => choose("within", target.value)},
-          [...new Set([...PERIODS.keys(), chosen])].map(option)));
+      el("select", {name: "within", onchange}, [...new Set([...PERIODS.keys(), chosen])].map(option)));
 }
 
 // `choose` gets the name and text of a filter that has changed. A filter that is set always has a field.
+/** @type {(queue: string, query: URLSearchParams, state: string, choose: Choose) => Content} */
 export function filterForm(queue, query, state, choose) {
+  /** @type {(name: string, label: string, placeholder?: string) => Content} */
   const filter = (name, label, placeholder) => {
+    /** @type {(event: EventOf<HTMLInputElement>) => void} */
     const onchange = ({target}) => {
       // Spaces can be part of a name.
       const text = name === "older" ? target.value.trim() : target.value;
@@ -40,7 +51,8 @@ export function filterForm(queue, query, state, choose) {
     return field(label, {name, value: query.get(name) ?? "", placeholder, onchange});
   };
   const ended = isEnded(state);
-  return el("form", {class: "filters", "data-key": "filters", onsubmit: (event) => event.preventDefault()},
+  return el("form",
+      {class: "filters", "data-key": "filters", onsubmit: (/** @type {Event} */ event) => event.preventDefault()},
       ended ? filter("id", "Task id") : idOpener(queue), filter("group", "Group"),
       filter("header", "Header", "name=value"),
       (state === "leased" || query.has("worker")) && filter("worker", "Worker"),

@@ -67,10 +67,7 @@ function lineOf({kind, level, title, text, command = [], queues = [], total_queu
   };
 }
 
-function whyUnknown({http, message}) {
-  if (http === 403) return "To see it, you need the permission monitor.";
-  return http === 404 ? "The node that answers is older than 0.6.0. Open the page of a newer node." : message;
-}
+const whyUnknown = ({http, message}) => (http === 403 ? "To see it, you need the permission monitor." : message);
 
 // The status is read on its own, so it can be a moment ahead of the judgement, or behind it.
 function nodesText({members, non_voters: others, leader_id: leader}) {

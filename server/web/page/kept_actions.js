@@ -8,11 +8,13 @@ import {ask} from "./dialog.js";
 export const newTaskId = () =>
     Array.from(crypto.getRandomValues(new Uint8Array(12)), (byte) => byte.toString(16).padStart(2, "0")).join("");
 
+/** @type {(verb: string, task: api.Task) => string[]} */
 const words = (verb, {queue,
   task_id: id,
   history_number: number}) => ["task", verb, "--queue", queue, ...option("--task-id", id), "--number", number];
 
 // Adds a copy with the id `copy`, so a repeat adds no second one.
+/** @type {(task: api.Task, copy: string) => Promise<boolean>} */
 export function rerunTask(task, copy) {
   const body = {task_id: task.task_id, history_number: task.history_number, new_task_id: copy};
   return ask({
@@ -28,6 +30,7 @@ export function rerunTask(task, copy) {
   });
 }
 
+/** @type {(task: api.Task) => Promise<boolean>} */
 export function eraseTask(task) {
   const selection = {task_ids: [task.task_id], filter: {history_number: task.history_number}};
   return ask({

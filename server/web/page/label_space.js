@@ -5,6 +5,7 @@ const ROW_CELLS = 100_000;
 const STEPS = [-2, -1, 0, 1, 2];  // about the height of a letter, to each side
 const AROUND = STEPS.flatMap((y) => STEPS.map((x) => y * ROW_CELLS + x));
 
+/** @type {(label: Label) => number[]} */
 function cellsOf({middle: [x, y], width, angle = 0}) {
   return Array.from({length: Math.ceil(width / CELL_PIXELS)}, (_, i) => {
     const by = (i + 0.5) * CELL_PIXELS - width / 2;
@@ -13,14 +14,16 @@ function cellsOf({middle: [x, y], width, angle = 0}) {
   });
 }
 
-// A label is { middle: [x, y], width, angle }.
 export class LabelSpace {
+  /** @type {Set<number>} */
   #taken = new Set();
 
+  /** @type {(label: Label) => boolean} */
   isFree(label) {
     return !cellsOf(label).some((cell) => this.#taken.has(cell));
   }
 
+  /** @type {(label: Label) => void} */
   take(label) {
     for (const cell of cellsOf(label))
       for (const by of AROUND) this.#taken.add(cell + by);

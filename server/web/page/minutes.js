@@ -111,7 +111,7 @@ export function watchCharts(name, redraw, signal) {
       day = await readDay(signal);
       problem = undefined;
     } catch (error) {
-      problem = error.http === 404 ? "The node that answers keeps only 15 minutes." : error.message;
+      problem = error.message;
     }
     redraw();
   }, MINUTE, signal);

@@ -5,6 +5,7 @@ import {count} from "./format.js";
 import {figure, t} from "./translation.js";
 
 const ENTRIES_SHOWN = 8;  // a narrow card shows the last of them
+/** @type {Named<string[]>} */
 const SECTION = {
   held: ["holds", " the section"],
   wanted: ["waits", " for the section"]
@@ -16,6 +17,7 @@ const MEANS = {
 };
 
 // `end` is the same for all cards, so an entry has the same place in each, and a node that lags shows a gap.
+/** @type {(log: Log, end: number) => Content} */
 function entries({last, prepared, committed, epochs}, end) {
   const until = end - last < ENTRIES_SHOWN / 2 ? end : last;
   const indexes = Array.from({length: Math.min(ENTRIES_SHOWN, until)}, (_, i) => until - i);
@@ -30,14 +32,16 @@ function entries({last, prepared, committed, epochs}, end) {
   });
 }
 
+/** @type {(log: Log) => string} */
 const indexesOf = ({prepared, committed}) => t("prepared\u00a0{prepared}, committed\u00a0{committed}",
     {prepared: figure(count(prepared)), committed: figure(count(committed))});
 
-// `nodes`: [{ id, state, log, section, tools }]. `log` and `section` are as in NodeStates.
+// `log` and `section` are as in NodeStates.
+/** @type {(nodes: {id: number, state: string, log?: Log, section?: string, tools: Content}[]) => Content} */
 export function nodeCards(nodes) {
   const end = Math.max(0, ...nodes.map(({log}) => log?.last ?? 0));
   return nodes.map(
-      ({id, state, log, section, tools}) => el("section", {class: `card ${state}`, "data-key": id},
+      ({id, state, log, section = "", tools}) => el("section", {class: `card ${state}`, "data-key": id},
           el("h2", {}, t("Node {id}", {id}), el("small", {}, t(state)),
               SECTION[section] &&
                   el("span", {class: `section is-${section}`},

@@ -7,7 +7,7 @@ import {cluster, onChange, outages, stateOf} from "./cluster.js";
 import {el, render} from "./dom.js";
 import {ago, bytes, count, countIfKnown, duration, moment, seconds} from "./format.js";
 import {verdict, watchHealth} from "./health.js";
-import {allNodes, isSetAside, isUp, standingOf, whyUnfit} from "./members.js";
+import {allNodes, isSetAside, isUp, standingOf} from "./members.js";
 import {watchCharts} from "./minutes.js";
 import {queues, watchQueues} from "./queue_list.js";
 
@@ -24,7 +24,7 @@ function condition(member, leader) {
   if (member.standby) return isUp(member) ? ["good", "standby"] : ["warn", "standby, down"];
   if (standingOf(member)) return ["wait", standingOf(member)];
   if (!isUp(member)) return ["bad", ["down", downSince(member)]];
-  if (whyUnfit(member)) return ["warn", whyUnfit(member)];
+  if (member.unfit || member.condition) return ["warn", member.unfit || member.condition];
   if (member.node_id === leader) return ["lead", "leads"];
   if (!leader) return ["warn", "has no leader"];
   return member.role === "MEMBER_ROLE_CANDIDATE" ? ["warn", "takes over"] : ["good", "follows"];

@@ -4,8 +4,12 @@ import {rate} from "./format.js";
 
 const SECONDS_MIN = 1;  // over less time, one task looks like a flood
 
-// `counts`: a queue as the API has it. `before`: what this function returned for the previous reading, if any.
+/** @typedef {{total: number, open: number, at: number}} Reading */
+/** @typedef {{reading: Reading, added: number, ended: number, growth: number}} Rates */
+
+// `before`: what this function returned for the previous reading, if any.
 // `added`, `ended` and `growth` are per second. Dead letters have ended.
+/** @type {(counts: api.QueueStats, before?: Rates, now?: number) => Rates} */
 export function ratesOf(counts, before, now = performance.now()) {
   const total = Number(counts.added ?? 0);
   const open = [counts.ready, counts.leased, counts.delayed].reduce((sum, number) => sum + Number(number ?? 0), 0);
@@ -20,4 +24,5 @@ export function ratesOf(counts, before, now = performance.now()) {
   return {reading, added, ended: Math.max(0, added - growth), growth};
 }
 
+/** @type {(value: number) => string} */
 export const perSecond = (value) => (value < 0.005 ? "–" : `${rate(value)}/s`);

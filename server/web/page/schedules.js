@@ -7,6 +7,7 @@ import {ago, count, duration, moment, seconds, until} from "./format.js";
 import {queueLink, taskAddress} from "./links.js";
 import {listing} from "./listing.js";
 
+/** @type {Named<string[]>} */
 const OUTCOMES = {
   RUN_OUTCOME_WAITING: ["waiting"],
   RUN_OUTCOME_RUNNING: ["running"],
@@ -16,6 +17,7 @@ const OUTCOMES = {
   RUN_OUTCOME_CANCELLED: ["cancelled"],
 };
 
+/** @type {(name: string, paused: boolean) => Promise<boolean>} */
 function pauseOrResume(name, paused) {
   const [verb, command] = paused ? ["Resume", "resume"] : ["Pause", "pause"];
   return ask({
@@ -31,24 +33,29 @@ function pauseOrResume(name, paused) {
   });
 }
 
+/** @type {(schedule: api.Schedule) => Content} */
 function times({every, cron, time_zone: zone}) {
   return every ? `every ${duration(seconds(every))}` : [el("code", {}, cron), ` ${zone || "UTC"}`];
 }
 
+/** @type {(listed: api.ListedSchedule) => Content} */
 function nextTick({paused, problem, next_time: next}) {
   if (paused) return el("td", {}, el("span", {class: "tag"}, "paused"));
   if (problem) return el("td", {class: "bad long"}, problem);
   return el("td", {title: next && moment(next)}, next ? `in ${until(next)}` : "–");
 }
 
+/** @type {(listed: api.ListedSchedule) => Content} */
 function lastRun({schedule, last_time: last, last_run: run}) {
-  const [outcome, look] = OUTCOMES[run?.outcome] ?? [];
-  const link = outcome && el("a", {class: look, href: taskAddress(schedule.queue || "default", run.task_id)}, outcome);
+  const [outcome, look] = OUTCOMES[run?.outcome ?? ""] ?? [];
+  const link =
+      run && outcome && el("a", {class: look, href: taskAddress(schedule.queue || "default", run.task_id)}, outcome);
   return el("td", {class: "long last-run"}, link, link && last && ", ",
       last ? el("span", {title: moment(last)}, ago(last)) : !link && "–",
       run?.reason && el("small", {title: run.reason}, run.reason));
 }
 
+/** @type {(listed: api.ListedSchedule, refresh: () => void) => Content} */
 function cells(listed, refresh) {
   const {schedule, paused} = listed;
   const skips = schedule.overlap === "OVERLAP_SKIP" || Number(listed.skipped) > 0;

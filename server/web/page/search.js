@@ -1,6 +1,7 @@
 // Binary search. Pure.
 
 // The first index for which `reached` is true, if it stays so from there on.
+/** @type {<T>(list: T[], reached: (item: T) => boolean) => number} */
 export function search(list, reached) {
   let low = 0;
   let high = list.length;

@@ -11,18 +11,24 @@ import {progressBar} from "./progress.js";
 
 const REFRESH_MILLISECONDS = 2_000;
 
+/** @type {(name: string, rest?: string) => string} */
 const setPath = (name, rest = "") => `/v1/sets/${encodeURIComponent(name)}${rest}`;
+/** @type {(set: api.TaskSet) => string} */
 const stateOf = (set) => set.state.replace("SET_STATE_", "").toLowerCase();
+/** @type {(set: api.TaskSet) => number[]} */
 const countsOf = (set) => [set.pending, set.done, set.failed].map((number) => Number(number ?? 0));
 
+/** @type {(set: api.TaskSet) => Content} */
 function progress(set) {
   const [pending, done, failed] = countsOf(set);
   const total = pending + done + failed;
   return [progressBar(total, done, failed), `${count(done + failed)} of ${count(total)}`];
 }
 
+/** @type {(set: api.TaskSet) => Content} */
 function cells(set) {
   const [pending, done, failed] = countsOf(set);
+  /** @type {(value: number, look: string) => Content} */
   const number = (value, look) => el("td", {class: `number ${value ? look : `${look} zero`}`}, count(value));
   return [
     el("th", {scope: "row"}, setLink(set.name)), el("td", {}, stateOf(set)), el("td", {}, progress(set)),
@@ -32,6 +38,7 @@ function cells(set) {
 }
 
 function openField() {
+  /** @type {(event: EventOf<HTMLInputElement>) => unknown} */
   const open = ({target: {value}}) => value.trim() && (location.hash = setAddress(value.trim()));
   return el("input", {placeholder: "Open a set by name", "aria-label": "Open a set by name", onchange: open});
 }
@@ -49,6 +56,7 @@ export const setTable = listing({
   field: openField,
 });
 
+/** @type {(set: api.TaskSet) => Promise<boolean>} */
 function closeSet({name, queue}) {
   return ask({
     title: `Close ${name}?`,
@@ -61,6 +69,7 @@ function closeSet({name, queue}) {
   });
 }
 
+/** @type {(set: api.TaskSet) => Promise<boolean>} */
 function deleteSet({name, parent}) {
   const inParent = parent ? `, and counts as a failed member of ${parent}` : "";
   return ask({
@@ -78,6 +87,7 @@ function deleteSet({name, parent}) {
 }
 
 // One sentence that answers "what does it wait for?", and how good that is.
+/** @type {(set: api.TaskSet) => string[]} */
 function why(set) {
   const [pending, , failed] = countsOf(set);
   if (stateOf(set) === "open") return ["wait", "It is open, and can't finish until somebody closes it."];
@@ -85,27 +95,31 @@ function why(set) {
   return failed ? ["bad", `It has finished, but ${counted(failed, "member")} failed.`] : ["good", "It has finished."];
 }
 
+/** @type {(set: api.TaskSet) => Content} */
 function facts(set) {
   const [pending, done, failed] = countsOf(set).map(count);
   const rows = [
     ["Ended", progress(set)], ["Pending", pending], ["Done", done], ["Failed", failed],
     ["Redriven members", set.count_redriven ? "count again" : "stay failed"],
-    ["Follow-up goes to", queueLink(set.queue)], set.parent && ["Parent set", setLink(set.parent)],
-    stateOf(set) === "finished" && ["Follow-up", taskLink(set.queue, set.task_id)],
-    stateOf(set) === "open" && ["Forgotten if idle for", duration(seconds(set.abandon_after))]
-  ].filter(Boolean);
+    ["Follow-up goes to", queueLink(set.queue)], ["Parent set", set.parent && setLink(set.parent)],
+    ["Follow-up", stateOf(set) === "finished" && taskLink(set.queue, set.task_id)],
+    ["Forgotten if idle for", stateOf(set) === "open" && duration(seconds(set.abandon_after))]
+  ].filter(([, value]) => value);
   return el(
       "dl", {class: "settings"}, rows.map(([name, value]) => el("div", {}, el("dt", {}, name), el("dd", {}, value))));
 }
 
+/** @type {View<{id: string}>} */
 export const oneSet = {
   name: "task",
   show(main, {id: name}, signal) {
+    /** @type {(actions: Content, ...content: Content[]) => void} */
     const draw = (actions, ...content) => render(main, el("p", {class: "back"}, el("a", {href: "#/sets"}, "Sets")),
         el("header", {class: "title"}, el("h1", {class: "mono"}, name), el("span", {class: "actions"}, actions)),
         content);
     draw(null, el("p", {class: "empty"}, "Reading …"));
     const refresh = repeat(async () => {
+      /** @type {{set: api.TaskSet, error?: Problem}} */
       const {set, error} = await read(setPath(name), {}, signal).catch((failure) => ({error: failure}));
       if (signal.aborted) return;
       if (error) return draw(null, el("p", {class: "problem"}, error.message));

@@ -4,7 +4,7 @@ import {call, queuePath} from "./api.js";
 import {ask} from "./dialog.js";
 import {el} from "./dom.js";
 import {bytes, count, duration, DURATION_HINT, parseDuration, seconds, shortDuration} from "./format.js";
-import {parseRate, RATE_HINT, rateInWords, roundingNote} from "./rate_text.js";
+import {parseRate, RATE_HINT, rateInWords} from "./rate_text.js";
 
 // Kinds of values. `show` is for people. `write` makes the text of a field, which `fila` also understands; "" is 0.
 // `parse` makes a value of the API from such a text, or returns undefined, and `hint` says what is possible.
@@ -155,14 +155,10 @@ export function changeSettings(queue, settings) {
     run: async (progress, signal, elements) => {
       const changed = changes(elements, settings);
       if (!changed.length) throw new Error("Nothing has changed.");
-      const body = asMessage(changed);
       const query = existingField(elements);
-      const saved = await call("PATCH", queuePath(queue), {query, body});
-      if (query.apply_to_existing && !saved.applied_to_existing)
-        throw new Error("Saved, but the tasks in the queue keep their expiry until all nodes have version 0.4.0.");
+      await call("PATCH", queuePath(queue), {query, body: asMessage(changed)});
       const kept = changed.some(isExpiry) && !query.apply_to_existing;
-      return `The settings of ${queue} are saved.${kept ? " Tasks already in the queue keep their expiry." : ""}` +
-          ["rate", "rate_per_group"].map((key) => roundingNote(body[key], saved.settings[key])).join("");
+      return `The settings of ${queue} are saved.${kept ? " Tasks already in the queue keep their expiry." : ""}`;
     },
   });
 }

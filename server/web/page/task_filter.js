@@ -58,7 +58,7 @@ export function filterOf(query) {
   };
 }
 
-// The filter, for tasks in this state only. Older nodes would ignore a cause, but they refuse its state.
+// The filter, for tasks in this state only. The API has a state of its own for the dead letters of a cause.
 export function inState(filter, state) {
   const names = filter.cause && state === "dead" ? ["DEAD_OF_CAUSE"] : STATES[state];
   return {...filter, states: names.map((name) => `TASK_STATE_${name}`)};

@@ -1,28 +1,21 @@
 // Reads the tasks that a queue's view lists. A node looks at up to 1,000 tasks per call, so a search takes many calls.
 
-import {queuePath, read, Refused} from "./api.js";
+import {queuePath, read} from "./api.js";
 
 const PAGE_TASKS_MAX = 1000;
 const SEARCH_CALLS_MAX = 100;  // between two rests
 
-async function readPage(queue, query, signal) {
-  const path = queuePath(queue, "/tasks");
-  try {
-    return await read(path, {...query, with_preview: true}, signal);
-  } catch (error) {
-    // During an upgrade, the page can end up with a node that has no previews.
-    if (error instanceof Refused && error.message.includes("with_preview")) return read(path, query, signal);
-    throw error;
-  }
-}
+/** @typedef {{parameters: object, wanted: number, from?: string}} Which */
 
-// Returns { tasks, next } with up to `wanted` tasks, from the page `from` on. It makes no more than `wanted` calls.
+// Returns up to `wanted` tasks, from the page `from` on. It makes no more than `wanted` calls.
+/** @type {(queue: string, which: Which, signal: AbortSignal) => Promise<{tasks: {task: api.Task}[], next: string}>} */
 export async function readTasks(queue, {parameters, wanted, from = ""}, signal) {
   const tasks = [];
   let next = from;
   for (let calls = 0; calls < wanted && tasks.length < wanted; calls += 1) {
     const size = Math.min(wanted - tasks.length, PAGE_TASKS_MAX);
-    const answer = await readPage(queue, {...parameters, page_size: size, page_token: next}, signal);
+    const query = {...parameters, with_preview: true, page_size: size, page_token: next};
+    const answer = await read(queuePath(queue, "/tasks"), query, signal);
     tasks.push(...(answer.tasks ?? []));
     next = answer.next_page_token;
     if (!next) break;
@@ -33,14 +26,18 @@ export async function readTasks(queue, {parameters, wanted, from = ""}, signal) 
 // Finds where the tasks of a group begin. No task joins a group before that place, so it is looked for only once.
 export class GroupStart {
   from = "";  // the page of its oldest task, or how far the search is
-  state;      // of that task, when it was found
+  /** @type {string|undefined} */
+  state;  // of that task, when it was found
   searching = true;
 
+  /** @param {string} queue @param {string} group */
   constructor(queue, group) {
-    Object.assign(this, {queue, group});
+    this.queue = queue;
+    this.group = group;
   }
 
   // Goes on with the search, unless it has ended.
+  /** @type {(signal: AbortSignal) => Promise<void>} */
   async search(signal) {
     for (let calls = 0; this.searching && calls < SEARCH_CALLS_MAX; calls += 1) {
       const query = {"filter.group": this.group, page_size: 1, page_token: this.from};

@@ -24,12 +24,14 @@ export function switchTheme() {
 }
 
 // Applies the theme, and calls `onChange` now and after each change.
+/** @type {(onChange: () => void) => void} */
 export function watchTheme(onChange) {
   redraw = onChange;
   prefersDark.addEventListener("change", applyTheme);
   applyTheme();
 }
 
+/** @type {(title?: string) => Content} */
 export const themeButton = (title) => el("button",
     {class: "theme", onclick: switchTheme, "aria-label": t(isDark() ? "Light theme" : "Dark theme"), title},
     isDark() ? "☀" : "☾");

@@ -6,6 +6,7 @@ import {moment, until} from "./format.js";
 import {shortTaskLink, taskLink, workerLink, workersAddress} from "./links.js";
 
 // For lists, which have no room for a sentence.
+/** @type {Named<string>} */
 const LABELS = {
   WAIT_KIND_NO_WORKER: "A worker: there is none",
   WAIT_KIND_WORKERS_BUSY: "A free worker",
@@ -26,30 +27,39 @@ const LABELS = {
 };
 
 // These don't end until somebody acts.
+/** @type {(reason: api.WaitReason) => boolean} */
 const isStuck = ({kind}) => ["WAIT_KIND_NO_WORKER", "WAIT_KIND_PAUSE", "WAIT_KIND_GROUP_PAUSE"].includes(kind);
 
 // A line must not break between the dashes of an option.
+/** @type {(text: string) => Content} */
 const command = (text) => el(
     "code", {}, text.split(/(--\w+)/).map((part, index) => (index % 2 ? el("span", {class: "option"}, part) : part)));
 
 // The command has a gap that a shell refuses. Any runnable example would use up the reader's real tasks.
+/** @type {(queue: string) => Content} */
 export const startAWorker = (queue) => el("p", {class: "advice"}, "Run a worker with a client library, or with ",
     command(`${filaCommand(["work", ...option("--queue", queue), "--count", "0"])} --exec <your command>`), ". ",
     el("a", {href: workersAddress()}, "See the workers of other queues"));
 
 // The nodes put commands between backticks.
+/** @type {(text: string) => Content} */
 const withCommands = (text) =>
     text.split(/`(fila [^`]+)`/).map((part, index) => (index % 2 ? el("code", {}, part) : part));
 
+/** @type {(queue: string, id: string) => Content} */
 const monoLink = (queue, id) => el("span", {class: "mono"}, taskLink(queue, id));
+/** @type {(worker: string) => Content} */
 const at = (worker) => worker && [" at ", workerLink(worker)];
 
 // Splits a reason's text where it begins to name tasks, and turns the names into links. The wording is the node's, so
 // the tasks that are not found in it are returned as `others`.
+/** @type {(reason: api.WaitReason, queue: string) => {sentence: string, holders: Content[], others: api.Blocker[]}} */
 function linked({text, blocking = []}, queue) {
+  /** @type {Content[]} */
   const parts = [];
   const others = [];
   let rest = text;
+  /** @type {(noun: string, name: string, element: Content) => boolean} */
   const link = (noun, name, element) => {
     const start = rest.indexOf(`${noun} ${name}`);
     if (start < 0) return false;
@@ -65,9 +75,10 @@ function linked({text, blocking = []}, queue) {
       link("worker", worker, workerLink(worker));
   }
   const [sentence, ...holders] = [...parts, rest];
-  return {sentence, holders, others};
+  return {sentence: String(sentence), holders, others};
 }
 
+/** @type {(reason: api.WaitReason, queue: string) => Content} */
 function explained(reason, queue) {
   const {kind, until: end} = reason;
   const {sentence, holders, others} = linked(reason, queue);
@@ -80,13 +91,15 @@ function explained(reason, queue) {
           el("p", {class: "advice"}, el("a", {href: workersAddress(queue)}, "See what they work on")));
 }
 
-// The box that answers "why is it not running?". `heading` is optional.
+// The box that answers "why is it not running?".
+/** @type {(reasons: api.WaitReason[], queue: string, heading?: Content) => Content} */
 export const waitBox = (reasons, queue, heading) =>
     el("div", {class: `why ${reasons.some(isStuck) ? "warn" : "wait"}`, "data-key": "why"},
         heading && el("p", {class: "advice"}, heading),
         el("ul", {class: "reasons"}, reasons.map((reason) => explained(reason, queue))));
 
 // The same for a row of a list: the most important reason, and how many more there are.
+/** @type {(reasons: api.WaitReason[]|undefined, queue: string) => Content} */
 export function waitCell(reasons, queue) {
   if (!reasons?.length) return el("td", {class: "detail"}, "–");
   const [first] = reasons;

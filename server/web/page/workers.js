@@ -12,8 +12,12 @@ const WORKERS_READ_MAX = 10_000;
 const PAUSE_MILLISECONDS = 2_000;
 const PAUSE_PER_WORKER_MILLISECONDS = 3;
 
-// Keeps { list, problem } up to date. Each call makes all nodes work, so it rests longer after more workers.
+/** @typedef {{name: string, look?: string, sort?: string, rank?: (worker: api.Worker) => number}} Column */
+
+// Keeps its result up to date. Each call makes all nodes work, so it rests longer after more workers.
+/** @type {(which: {queue?: string, last?: string}, listener: () => void, signal: AbortSignal) => FoundWorkers} */
 function watchWorkers(which, listener, signal) {
+  /** @type {FoundWorkers} */
   const found = {};
   const least = () => Math.max(PAUSE_MILLISECONDS, (found.list?.workers.length ?? 0) * PAUSE_PER_WORKER_MILLISECONDS);
   repeat(async () => {
@@ -24,13 +28,14 @@ function watchWorkers(which, listener, signal) {
       found.problem = error;
     }
     if (!signal.aborted) listener();
-  }, (took) => restAfter(took, least()), signal);
+  }, (/** @type {number} */ took) => restAfter(took, least()), signal);
   return found;
 }
 
 // The nodes return the workers by id. Each other order has the largest number first.
+/** @type {Column[]} */
 const COLUMNS = [
-  {name: "Worker", sort: "id", rank: () => 0},
+  {name: "Worker", sort: "id"},
   {name: "Host", look: "host"},
   {name: "Library", look: "library"},
   {name: "Queues"},
@@ -38,12 +43,14 @@ const COLUMNS = [
   {name: "Last heard", look: "number", sort: "heard", rank: (worker) => seconds(worker.last_heard)},
 ];
 
+/** @type {(worker: api.Worker) => string[]} */
 const wordsOf = (worker) => [worker.worker_id, worker.host, worker.address, worker.library, ...worker.queues,
     ...worker.tasks.map((task) => task.task_id)];
 
 class WorkersView {
   #rows = FIRST_ROWS;
 
+  /** @param {HTMLElement} main @param {URLSearchParams} query @param {AbortSignal} signal */
   constructor(main, query, signal) {
     this.main = main;
     this.queue = query.get("queue") || undefined;
@@ -54,6 +61,7 @@ class WorkersView {
   }
 
   // Keeps what the reader chose in the page's address, so it can be shared.
+  /** @type {(change: {search?: string, sort?: string}) => void} */
   #remember(change) {
     const {queue, search, sort} = Object.assign(this, change);
     const query = new URLSearchParams({...(queue && {queue}), ...(search && {search}), ...(sort !== "id" && {sort})});
@@ -64,14 +72,14 @@ class WorkersView {
 
   #matching() {
     const word = this.search.trim().toLowerCase();
-    const {rank} = COLUMNS.find(({sort}) => sort === this.sort) ?? COLUMNS[0];
+    const {rank = () => 0} = COLUMNS.find(({sort}) => sort === this.sort) ?? COLUMNS[0];
     return (this.found.list?.workers ?? [])
         .filter((worker) => wordsOf(worker).some((text) => text.toLowerCase().includes(word)))
         .sort((one, other) => rank(other) - rank(one));
   }
 
-  #summary(matching) {
-    const {workers, total} = this.found.list;
+  /** @type {(list: WorkerList, matching: api.Worker[]) => string} */
+  #summary({workers, total}, matching) {
     const all = workers.length < total ? `the first ${count(workers.length)} of ${counted(total, "worker")}`
                                        : counted(workers.length, "worker");
     const busy = matching.filter((worker) => Number(worker.leased)).length;
@@ -79,7 +87,9 @@ class WorkersView {
         matching.length ? `, ${count(busy)} with tasks` : ""}`;
   }
 
+  /** @type {(workers: api.Worker[]) => Content} */
   #table(workers) {
+    /** @type {(column: Column) => Content} */
     const head = ({name, look, sort}) => {
       const sorted = sort === this.sort && (sort === "id" ? "ascending" : "descending");
       return el("th", {scope: "col", class: look, "aria-sort": sorted},
@@ -90,7 +100,7 @@ class WorkersView {
   }
 
   #empty() {
-    if (this.found.list.workers.length) return "No worker has this in its id, host, library, queues or tasks.";
+    if (this.found.list?.workers.length) return "No worker has this in its id, host, library, queues or tasks.";
     if (this.queue) return "No worker takes tasks from this queue.";
     return "No worker yet. A program appears here as soon as it asks for a task.";
   }
@@ -108,11 +118,11 @@ class WorkersView {
       value: this.search,
       "aria-label": "Search workers",
       title: "Key /",
-      oninput: (event) => this.#remember({search: event.target.value}),
+      oninput: (/** @type {EventOf<HTMLInputElement>} */ event) => this.#remember({search: event.target.value}),
     });
     render(this.main, this.queue && el("p", {class: "back"}, el("a", {href: workersAddress()}, "All workers")),
         el("header", {class: "title"}, el("h1", {}, "Workers", this.queue && [" of ", queueLink(this.queue)]),
-            el("p", {class: "summary", role: "status"}, list && this.#summary(matching)), search),
+            el("p", {class: "summary", role: "status"}, list && this.#summary(list, matching)), search),
         problem && workersProblem(problem), list && missingNodes(list.missing),
         matching.length > 0 ? this.#table(matching.slice(0, this.#rows))
                             : !problem && el("p", {class: "empty"}, list ? this.#empty() : "Reading …"),
@@ -121,12 +131,14 @@ class WorkersView {
   }
 }
 
+/** @type {View<{query: URLSearchParams}>} */
 export const workerTable = {
   title: "Workers",
   name: "workers",
   show: (main, {query}, signal) => new WorkersView(main, query, signal),
 };
 
+/** @type {(worker: api.Worker) => Content} */
 function facts(worker) {
   const rows = [
     ["Host", worker.host], ["Address", worker.address], ["Library", worker.library], ["Last heard", lastHeard(worker)],
@@ -136,7 +148,9 @@ function facts(worker) {
       "dl", {class: "settings"}, rows.map(([name, value]) => el("div", {}, el("dt", {}, name), el("dd", {}, value))));
 }
 
+/** @type {(worker: api.Worker) => Content} */
 function heldTasks({worker_id: id, tasks, leased, queues}) {
+  /** @type {(task: api.HeldTask) => Content} */
   const row = (task) => el("tr", {"data-key": `${task.queue}\n${task.task_id}`},
       el("th", {scope: "row", class: "mono", title: task.task_id}, taskLink(task.queue, task.task_id)),
       el("td", {class: "number", "data-name": "Held for"}, duration(seconds(task.held_for))),
@@ -144,17 +158,19 @@ function heldTasks({worker_id: id, tasks, leased, queues}) {
       el("td", {class: "detail", title: task.queue}, queueLink(task.queue)),
       el("td", {class: "detail", title: task.progress && progressText(task.progress)},
           task.progress ? taskProgress(task.progress) : "–"));
+  /** @type {(queue: string, index: number) => Content} */
   const all = (queue, index) => [index > 0 && ", ",
       el("a", {href: `${queueAddress(queue)}?${new URLSearchParams({state: "leased", worker: id})}`}, queue)];
   const columns = [["Task", "id"], ["Held for", "number time"], ["Attempt", "number attempt"], ["Queue"], ["Progress"]];
-  return el("section", {},
-      el("h2", {}, "Tasks", tasks.length < leased && el("small", {}, `${tasks.length} of ${count(leased)}`)),
+  const hasMore = tasks.length < Number(leased);
+  return el("section", {}, el("h2", {}, "Tasks", hasMore && el("small", {}, `${tasks.length} of ${count(leased)}`)),
       el("table", {class: "tasks"},
           el("thead", {}, el("tr", {}, columns.map(([name, look]) => el("th", {scope: "col", class: look}, name)))),
           el("tbody", {}, tasks.map(row))),
-      tasks.length < leased && el("p", {class: "follow"}, "All its tasks in: ", queues.map(all)));
+      hasMore && el("p", {class: "follow"}, "All its tasks in: ", queues.map(all)));
 }
 
+/** @type {(found: FoundWorkers, id: string) => Content} */
 function details({list, problem}, id) {
   if (!list) return !problem && el("p", {class: "empty"}, "Reading …");
   const worker = list.workers.find((one) => one.worker_id === id);
@@ -164,6 +180,7 @@ function details({list, problem}, id) {
                                        : "No worker with this id holds a task or has called lately.");
 }
 
+/** @type {View<{id: string}>} */
 export const oneWorker = {
   name: "task",
   show(main, {id}, signal) {
