@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""Runs clang-tidy, shellcheck, flake8, eslint, tsc and mypy.
+"""Runs clang-tidy, shellcheck, flake8, mypy, eslint, tsc, gofmt and go vet.
 
-Without arguments, it checks every source file that tests/structure/unlinted.txt does not list. mypy leaves tests out.
+Without arguments, it checks every source file that tests/structure/unlinted.txt does not list. The types of tests
+in Python and JavaScript are not checked. A JavaScript file is for browsers if it ends in .js, and otherwise for Node.
 clang-tidy needs a built tree, for the compiler's flags and the generated headers. It does not check again what has
 passed with the same input; ~/.cache/fila/clang-tidy remembers that.
 """
@@ -24,24 +25,27 @@ from typing import Callable, Iterable
 
 sys.path.append(f"{sys.path[0]}/../tests")
 
-from harness import TOP, Failed, Skipped, run  # noqa: E402
+from harness import TOP, Failed, Skipped, need_go, run  # noqa: E402
 
 UNLINTED = TOP / "tests/structure/unlinted.txt"
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "fila")
-GENERATED = re.compile(r"_pb2(_grpc)?\.pyi?$|^client/typescript/dist/")
+GENERATED = re.compile(r"_pb2(_grpc)?\.pyi?$|\.pb\.go$|^client/typescript/dist/")
 LANGUAGES = {".cc": "c++", ".h": "c++", ".sh": "shell", ".py": "python", ".pyi": "python", ".js": "js", ".mjs": "js",
-             ".ts": "typescript"}
+             ".cjs": "js", ".ts": "typescript", ".go": "go"}
 ESLINT = ("eslint", "--format=unix", "--no-eslintrc", "--config=.eslintrc.json")
+TSC_FOR_JAVASCRIPT = {"allowJs": True, "checkJs": True, "noEmit": True, "strict": True, "skipDefaultLibCheck": True,
+                      "useUnknownInCatchVariables": False, "target": "es2022", "module": "es2022",
+                      "moduleResolution": "node"}
 ENTRY_POINT = re.compile(r"\bmain\(|LLVMFuzzerTestOneInput")
 
 Flags = tuple[str, ...]
 
 
-def problems_of(command: list[str]) -> str:
+def problems_of(command: list[str], folder: str = ".") -> str:
     """What the command prints if it fails; otherwise nothing."""
     # Only Debian's own Node looks for modules where Debian keeps ESLint's.
     done = subprocess.run(command, env={**os.environ, "NODE_PATH": "/usr/share/nodejs"}, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, errors="replace", check=False)
+                          stderr=subprocess.STDOUT, text=True, errors="replace", check=False, cwd=folder)
     return "" if done.returncode == 0 else done.stdout or f"{command[0]} ended with {done.returncode}\n"
 
 
@@ -58,7 +62,18 @@ def all_files() -> list[pathlib.Path]:
     return found
 
 
+@functools.cache
+def old_files() -> set[str]:
+    return set(UNLINTED.read_text().splitlines())
+
+
+def is_test(path: pathlib.Path) -> bool:
+    return "tests" in path.parts
+
+
 def language_of(path: pathlib.Path) -> str:
+    if path.name.endswith(".d.ts"):
+        return "declarations"
     if path.suffix:
         return LANGUAGES.get(path.suffix, "")
     with path.open("rb") as file:
@@ -180,6 +195,57 @@ def outdated_typescript(built: str) -> str:
     return found and found + "run client/typescript/build.sh --update, with the tsc of Debian 12\n"
 
 
+def javascript_types(suffixes: tuple[str, ...], folder: str, options: dict[str, object]) -> str:
+    """Checks a copy in `folder` of all source with these suffixes, because a change can break those who import it."""
+    paths = [path for path in all_files() if path.name.endswith(suffixes) and not is_test(path)
+             and not GENERATED.search(str(path))]
+    for path in paths:
+        copy = pathlib.Path(folder, path)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        copy.write_text(("// @ts-nocheck\n" if str(path) in old_files() else "") + path.read_text())
+    project = {"compilerOptions": TSC_FOR_JAVASCRIPT | options, "files": list(map(str, paths))}
+    pathlib.Path(folder, "tsconfig.json").write_text(json.dumps(project))
+    return problems_of(["tsc"], folder)
+
+
+def browser_types(_: list[pathlib.Path]) -> str:
+    with tempfile.TemporaryDirectory(prefix="fila-lint-") as folder:
+        # The sandbox serves the modules of the node's page one level above its own.
+        return javascript_types((".js", ".d.ts"), folder, {
+            "lib": ["es2022", "dom", "dom.iterable"], "types": [], "rootDirs": ["server/web/page", "client/sandbox"]})
+
+
+def node_types(_: list[pathlib.Path]) -> str:
+    with tempfile.TemporaryDirectory(prefix="fila-lint-") as folder:
+        return (problems_of(["client/typescript/build.sh", folder])  # it brings Node's types
+                or javascript_types((".mjs", ".cjs"), folder,
+                                    {"lib": ["es2022"], "types": ["node"], "skipLibCheck": True}))
+
+
+def gofmt(paths: list[pathlib.Path]) -> str:
+    done = subprocess.run(["gofmt", "-l", *paths], capture_output=True, text=True, check=False)
+    return done.stderr + "".join(f"{name}: gofmt would change it\n" for name in done.stdout.splitlines())
+
+
+def go_modules(paths: list[pathlib.Path]) -> dict[pathlib.Path, list[pathlib.Path]]:
+    """What to vet in each module: the files' packages. A file in no module is a program on our library."""
+    modules = collections.defaultdict(set)
+    for path in paths:
+        module = next((folder for folder in path.parents if (folder / "go.mod").exists()), None)
+        modules[module or pathlib.Path("client/go")].add(path.parent if module else path)
+    return {module: sorted(targets) for module, targets in modules.items()}
+
+
+def go_vet(module: pathlib.Path, targets: list[pathlib.Path]) -> str:
+    command = [need_go(module), "vet", "-C", str(module)]
+    packages = [str(TOP / target) for target in targets if target.is_dir()]
+    programs = [[str(TOP / target)] for target in targets if target.is_file()]
+    found = "".join(problems_of([*command, *names]) for names in [packages, *programs] if names)
+    # Vet takes whole packages, and these can have old files too. It heads the findings of each with a "#".
+    return "".join(line for line in found.splitlines(keepends=True) if not line.startswith("#")
+                   and os.path.normpath(module / line.partition(":")[0]) not in old_files())
+
+
 def with_files(*command: str) -> Callable[[list[pathlib.Path]], str]:
     return lambda paths: problems_of([*command, *map(str, paths)])
 
@@ -187,10 +253,11 @@ def with_files(*command: str) -> Callable[[list[pathlib.Path]], str]:
 def is_installed(linter: str) -> bool:
     if linter == "mypy":
         return os.path.exists("/usr/bin/python3") and not problems_of(["/usr/bin/python3", "-c", "import mypy"])
-    return shutil.which(linter) is not None
+    return shutil.which("go" if linter == "vet" else linter) is not None
 
 
-def lint(linter: str, check: Callable[[list[pathlib.Path]], str], paths: list[pathlib.Path]) -> None:
+def lint(name: str, check: Callable[[list[pathlib.Path]], str], paths: list[pathlib.Path]) -> None:
+    linter = name.partition("/")[0]
     if not is_installed(linter):
         raise Skipped(f"{linter} is not installed")
     if problems := check(paths):
@@ -198,8 +265,7 @@ def lint(linter: str, check: Callable[[list[pathlib.Path]], str], paths: list[pa
 
 
 def new_files() -> Iterable[pathlib.Path]:
-    old = set(UNLINTED.read_text().splitlines())
-    return (path for path in sorted(all_files()) if str(path) not in old and not GENERATED.search(str(path)))
+    return (path for path in sorted(all_files()) if str(path) not in old_files() and not GENERATED.search(str(path)))
 
 
 def main() -> int:
@@ -217,12 +283,18 @@ def main() -> int:
     files = collections.defaultdict(list)
     for path in named or new_files():
         files[language_of(path)].append(path)
+    scripts = [path for path in files["js"] + files["declarations"] if not is_test(path)]
     linters = [
         ("shellcheck", with_files("shellcheck", "--format=gcc"), files["shell"]),
         ("flake8", with_files("flake8"), files["python"]),
-        ("mypy", mypy, [path for path in files["python"] if "tests" not in path.parts]),
+        ("mypy", mypy, [path for path in files["python"] if not is_test(path)]),
         ("eslint", with_files(*ESLINT), files["js"]),
-        ("tsc", typescript, files["typescript"]),
+        ("tsc/package", typescript, files["typescript"]),
+        ("tsc/browser", browser_types, [path for path in scripts if path.suffix in (".js", ".ts")]),
+        ("tsc/node", node_types, [path for path in scripts if path.suffix in (".mjs", ".cjs")]),
+        ("gofmt", gofmt, files["go"]),
+        *((f"vet/{module}", functools.partial(go_vet, module), targets)
+          for module, targets in go_modules(files["go"]).items()),
         ("clang-tidy", lambda paths: clang_tidy(paths, build), files["c++"]),
     ]
     return run({f"Lint.{name}": functools.partial(lint, name, check, paths) for name, check, paths in linters if paths},

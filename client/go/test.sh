@@ -1,16 +1,17 @@
 #!/usr/bin/env bash
 # Tests the Go package, with the race detector. Prints the results as GoogleTest does.
 #
-# usage: client/go/test.sh [lint | tests | quick]     without an argument: lint, then tests
+# usage: client/go/test.sh [stubs | tests | quick | race]     without an argument: stubs, then tests
 #
-# lint    gofmt, go vet, and whether the stubs are current
+# stubs   whether the generated code is current
 # tests   those with real nodes need a build (./run-tests.sh makes one)
 # quick   most tests, and none with a short deadline. No race detector, for which Go compiles all dependencies again
+# race    the same tests with the race detector; they can run beside other suites
 set -uo pipefail
 readonly part=${1:-all}
 case $#/$part in
-  0/all | 1/lint | 1/tests | 1/quick) ;;
-  *) echo 'usage: client/go/test.sh [lint | tests | quick]' >&2; exit 2 ;;
+  0/all | 1/stubs | 1/tests | 1/quick | 1/race) ;;
+  *) echo 'usage: client/go/test.sh [stubs | tests | quick | race]' >&2; exit 2 ;;
 esac
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")" || exit 1
 # shellcheck source=tests/support/results.sh
@@ -25,12 +26,6 @@ report() {
   [[ $output != 'skip: '* ]] || word=SKIPPED
   [[ -z $output ]] || echo "${output#skip: }"
   end_test "$word"
-}
-
-formatted() {
-  local files
-  files=$(gofmt -l .)
-  [[ -z $files ]] || { echo "gofmt would change: $files"; return 1; }
 }
 
 # The stubs in filapb are those that the protos give now. The versions of the generators don't matter.
@@ -55,21 +50,20 @@ readonly short_deadlines=(
   AWorkerUsesNoMoreOfItsGracePeriodThanItNeeds TasksThatArriveLateInTheirLeaseAreStillDone
   TheLastMomentsOfAWaitDoNotHideItsReason
 )
+# The test of the installation changes Go's module cache, so it can't run twice at a time.
+needs_quiet=$(IFS='|' && echo "^Test(${short_deadlines[*]}|ThePackageInstallsFromAGitURL)$")
 
-# go_test FLAG…: leaves vet to the lint part. With other flags, it would analyse all dependencies again.
+# go_test FLAG…: leaves vet to scripts/lint.py. With other flags, it would analyse all dependencies again.
 go_test() { go test "$@" -vet=off -count 1 -v . | from_go_test GoClient; }
 
 need_go GoClient client/go
 failed=0
-if [[ $part == all || $part == lint ]]; then
-  report GoClient.IsFormatted formatted || failed=1
-  report GoClient.PassesVet go vet ./... || failed=1
-  report GoClient.OpenTelemetryPassesVet go vet -C filaotel ./... || failed=1
+if [[ $part == all || $part == stubs ]]; then
   report GoClient.HasCurrentStubs current_stubs || failed=1
 fi
 case $part in
   all | tests) go_test -race || failed=1 ;;
-  # The test of the installation changes Go's module cache, so it can't run twice at a time.
-  quick) go_test -skip "$(IFS='|' && echo "^Test(${short_deadlines[*]}|ThePackageInstallsFromAGitURL)$")" || failed=1 ;;
+  quick) go_test -skip "$needs_quiet" || failed=1 ;;
+  race) go_test -race -skip "$needs_quiet" || failed=1 ;;
 esac
 exit "$failed"

@@ -15,6 +15,11 @@ sys.path.append(f"{sys.path[0]}/..")
 from harness import TOP, main
 
 MOVED = "#include <string>\nint {}(std::string a) {{\n  std::string b = std::move(a);\n  return a.size();\n}}\n"
+PRINTS = 'package main\n\nimport "fmt"\n\nfunc {}() {{ fmt.Printf("%d", {}) }}\n'
+MODULE = "module example\n\ngo 1.24\n"
+GO_CHECK = ("tests/support/check-go.sh", "scripts/tools.sh")
+CACHES = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
+MISTYPED = "/** @type {(a: number) => string} */\nexport const text = (a) => a;\n"
 
 
 class Lint(unittest.TestCase):
@@ -22,11 +27,12 @@ class Lint(unittest.TestCase):
         folder = tempfile.TemporaryDirectory(prefix="fila-lint-")
         self.addCleanup(folder.cleanup)
         self.tree = pathlib.Path(folder.name).resolve()
-        for name in ("scripts/lint.py", ".clang-tidy", ".eslintrc.json", ".flake8", ".shellcheckrc"):
-            self.write(name, (TOP / name).read_text())
+        for name in ("scripts/lint.py", ".clang-tidy", ".eslintrc.json", ".flake8", ".shellcheckrc", *GO_CHECK):
+            shutil.copy(TOP / name, self.write(name, ""))
         shutil.copytree(TOP / "tests/harness", self.tree / "tests/harness")
-        self.write("tests/structure/unlinted.txt", "scripts/lint.py\na/old.cc\na/old.py\n" + "".join(
-            f"{path.relative_to(TOP)}\n" for path in TOP.glob("tests/harness/*")))
+        self.write("tests/structure/unlinted.txt", "\n".join([
+            "scripts/lint.py", *GO_CHECK, "a/old.cc", "b/old.go", "a/old.js", "a/old.py", "client/typescript/build.sh",
+            *(str(path.relative_to(TOP)) for path in TOP.glob("tests/harness/*"))]))
         unity = self.write("build/release/Unity/unity_0.cxx", f'#include "{self.tree}/a/old.cc"\n')
         self.write("build/release/compile_commands.json",
                    json.dumps([{"file": str(unity), "command": f"c++ -DFROM_THE_BUILD -std=c++20 -c {unity}"}]))
@@ -39,9 +45,14 @@ class Lint(unittest.TestCase):
         path.write_text(text)
         return path
 
+    def run_lint(self, **variables):
+        # Go keeps its usual cache, or each test would compile the standard library.
+        caches = {"XDG_CACHE_HOME": str(self.tree / ".cache"), "GOCACHE": str(CACHES / "go-build")}
+        return subprocess.run([sys.executable, self.tree / "scripts/lint.py"], capture_output=True, text=True,
+                              env=os.environ | caches | variables)
+
     def lint(self):
-        done = subprocess.run([sys.executable, self.tree / "scripts/lint.py"], capture_output=True, text=True,
-                              env={**os.environ, "XDG_CACHE_HOME": str(self.tree / ".cache")})
+        done = self.run_lint()
         if "SKIPPED" in done.stdout:
             self.skipTest(next(line for line in done.stdout.splitlines() if "not installed" in line))
         return done.returncode, (done.stdout + done.stderr).replace("\n[", "\n  [")
@@ -50,10 +61,13 @@ class Lint(unittest.TestCase):
         self.write(name, text)
         code, said = self.lint()
         self.assertEqual(code, 1, said)
-        self.assertRegex(said, f"{name}:.*{finding}")
+        self.assertRegex(said, f"{name}[:(].*{finding}")
 
     def test_leaves_old_files_and_the_types_of_tests_alone(self):
         self.write("tests/new.py", "def untyped(a):\n    return a\n")
+        self.write("tests/new.js", MISTYPED)
+        self.write("a/old.js", MISTYPED)
+        self.write("a/new.js", 'export {text} from "./old.js";\n')
         code, said = self.lint()
         self.assertEqual(code, 0, said)
 
@@ -68,6 +82,46 @@ class Lint(unittest.TestCase):
 
     def test_checks_javascript(self):
         self.assert_finds("a/new.js", "export const a = window.b?.c ?? absent;\n", "no-undef")
+
+    def test_checks_the_types_of_javascript_for_browsers(self):
+        self.assert_finds("a/new.js", MISTYPED, "'number' is not assignable to type 'string'")
+
+    def test_checks_the_types_of_javascript_for_node(self):
+        # Instead of compiling the package, which takes long.
+        stand_in = '#!/bin/sh\nmkdir -p "$1/node_modules/@types/node" && : >"$1/node_modules/@types/node/index.d.ts"\n'
+        self.write("client/typescript/build.sh", stand_in).chmod(0o755)
+        self.assert_finds("a/new.mjs", MISTYPED, "'number' is not assignable to type 'string'")
+
+    def test_wants_types_in_javascript_source(self):
+        self.assert_finds("a/new.js", "export const same = (a) => a;\n", "implicitly has an 'any' type")
+
+    def test_checks_the_format_of_go(self):
+        self.write("tests/go.mod", MODULE)
+        self.assert_finds("tests/new.go", "package main\n\nfunc main()  {}\n", "gofmt would change it")
+
+    def test_vets_the_new_files_of_a_go_package(self):
+        self.write("b/go.mod", MODULE)
+        self.write("b/old.go", PRINTS.format("old", ' "one"'))
+        self.write("b/stub.pb.go", "package  main\n")
+        self.write("b/new.go", PRINTS.format("main", "1"))
+        code, said = self.lint()
+        self.assertEqual(code, 0, said)
+        self.write("b/new.go", PRINTS.format("main", '"one"'))
+        code, said = self.lint()
+        self.assertEqual(code, 1, said)
+        self.assertRegex(said, "new.go:.*Printf format %d")
+        self.assertNotIn("old.go", said)
+
+    def test_vets_each_go_program_outside_a_module(self):
+        self.write("client/go/go.mod", MODULE)
+        self.write("tests/fine.go", PRINTS.format("main", "1"))
+        self.assert_finds("tests/new.go", PRINTS.format("main", '"one"'), "Printf format %d")
+
+    def test_reports_a_missing_go(self):
+        self.write("tests/new.go", PRINTS.format("main", "1"))
+        said = self.run_lint(PATH=str(self.tree / "a")).stdout
+        for linter in ("gofmt", "vet"):
+            self.assertRegex(said, rf"{linter} is not installed\n\[  SKIPPED \] Lint.{linter}")
 
     def test_checks_cpp_outside_the_build_with_the_flags_of_its_neighbour(self):
         self.write("a/fine.cc", "int Fine() { return FROM_THE_BUILD; }\n")

@@ -1,4 +1,4 @@
-"""Rules, like those of rules.py, that keep the lists of suites, unlinted files and released include paths true."""
+"""Rules, like those of rules.py, that keep the lists of suites and unlinted files true."""
 
 import fnmatch
 import re
@@ -6,7 +6,6 @@ import re
 SUITES = "tests/suites.txt"
 UNLINTED = "tests/structure/unlinted.txt"
 SHORT = "tests/integration/short.txt"
-HEADERS = "client/cpp/released_paths.txt"
 
 
 def entries(tree, path):
@@ -56,14 +55,3 @@ def short_tests_exist(tree):
 def unlinted_files_exist(tree):
     yield from (f"{UNLINTED}: there is no {path}; if it has moved, change its line"
                 for path in entries(tree, UNLINTED) if path not in tree)
-
-
-def released_include_paths_lead_somewhere(tree):
-    """Each header that a release installed is still a public one, or has a line whose headers exist."""
-    listed = {path: headers for path, *headers in map(str.split, entries(tree, HEADERS))}
-    for path in fnmatch.filter(tree, "tests/releases/programs/*/headers.txt"):
-        for name in re.findall(r"^fila/([\w/]+(?<!\.pb)\.h)$", tree[path], re.MULTILINE):
-            if name not in listed and f"client/cpp/include/{name}" not in tree:
-                yield f"{HEADERS} lacks {name}, which {path} names"
-    yield from (f"{HEADERS}: there is no {name}" for headers in listed.values() for name in headers
-                if name not in tree)

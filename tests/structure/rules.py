@@ -83,6 +83,7 @@ LIBRARIES = {
     r"openssl/": ("server/security/", "client/cpp/cluster/security.cc", "client/cli/post/webhook.cc", "client/cli/post/http_tls.cc",
                   "server/http/tls_stream.h", "server/web/assets.cc"),
     r"curl/|brotli/|zlib\.h|zstd\.h": ("client/cli/post/",),
+    r"utf8\.h": ("common/text/",),
     r"libpq": ("client/cli/outbox/database.cc",),
     r"nlohmann/": ("client/", "server/gateway/legacy_message.cc", "server/connections/stream_meter.cc", "server/dashboard.cc", "server/rest/openapi.cc", "server/rest/json_value.cc"),
     r"boost/": ("server/http/", "server/gateway/gateway.cc", "server/gateway/session.", "server/gateway/text_dequeue."),

@@ -19,7 +19,7 @@ from harness import TOP, Failed, Skipped, run
 
 RULES = (*rules.ALL, lists.every_suite_is_listed, lists.the_plain_run_needs_one_build, lists.areas_are_documented,
          lists.short_tests_exist, lists.unlinted_files_exist, sharing.tests_use_the_harness,
-         anchors.links_lead_to_headings, lists.released_include_paths_lead_somewhere, circles.typescript_has_no_import_circle,
+         anchors.links_lead_to_headings, circles.typescript_has_no_import_circle,
          anchors.alerts_name_their_runbooks, classes.classes_have_one_job)
 
 
@@ -94,10 +94,6 @@ PLANTED = [
     (lists.areas_are_documented, "tests/suites.txt", "x wep ci waits - true", ""),
     (lists.short_tests_exist, "tests/integration/short.txt", "Absent.*", "# Absent.*"),
     (lists.unlinted_files_exist, "tests/structure/unlinted.txt", "common/absent.h", "# common/absent.h"),
-    *((lists.released_include_paths_lead_somewhere, *case,
-       {lists.HEADERS: "client/a.h common/b.h", "client/cpp/include/fila/a.h": "", "common/b.h": ""}) for case in (
-        ("tests/releases/programs/x/headers.txt", "fila/common/b.h", "fila/client/a.h\nfila/fila/a.h\nfila/fila/v1/queue.pb.h"),
-        (lists.HEADERS, "client/a.h common/c.h", "client/a.h common/b.h"))),
     *((circles.typescript_has_no_import_circle, "client/typescript/src/a.ts", bad, bad.replace("./b", "./d"),
        {"client/typescript/src/b.ts": 'import {c} from "./c.js";', "client/typescript/src/c.ts": 'import "./a.js";'})
       for bad in ('import type {B} from "./b.js";', 'export * from "./b.js";', 'let b: import("./b.js").B;')),
