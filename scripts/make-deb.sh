@@ -70,7 +70,7 @@ stage() {
   "$programs/fila" completion fish >"$completions/fish/vendor_completions.d/fila.fish"
   scripts/make-man.py "$programs" "$tree/man"
   # In their folders, so that the links between them work, and so do the commands in them.
-  install -D -m 644 -t "$tree/docs" README.md docker/alerts.yml
+  install -D -m 644 -t "$tree/docs" README.md CHANGELOG.md docker/alerts.yml
   tar -c --exclude=__pycache__ docs docker examples protos/fila/v1 protos/third_party docker-compose*.yml run-local.sh \
     scripts/{link.py,make-certificates.sh,packages.sh} client/sandbox | tar -x -C "$tree/docs"
   cat >"$tree/debian/changelog" <<CHANGELOG
