@@ -74,10 +74,10 @@ func (r *run) call(ctx context.Context, task attempt, ended chan<- outcome) {
 	defer func() {
 		if reason := recover(); reason != nil {
 			r.logger.Error("fila: a handler panicked", "task", task.TaskId, "panic", reason, "stack", string(debug.Stack()))
-			got.failure = nackFor(task, fmt.Errorf("panic: %v", reason))
+			got.failure = nackFor(fmt.Errorf("panic: %v", reason))
 			got.failure.StackTrace = crashTrace(got.failure.Reason)
 		} else if !returned {
-			got.failure = nackFor(task, errors.New("the handler called runtime.Goexit"))
+			got.failure = nackFor(errors.New("the handler called runtime.Goexit"))
 			got.failure.StackTrace = crashTrace(got.failure.Reason)
 		}
 		got.told = context.Cause(ctx)
@@ -94,9 +94,9 @@ func (r *run) call(ctx context.Context, task attempt, ended chan<- outcome) {
 	if err == nil {
 		got.result, got.followUps = result, followUps
 	} else if err == ctx.Err() { // "context canceled" would explain nothing
-		got.failure = nackFor(task, context.Cause(ctx))
+		got.failure = nackFor(context.Cause(ctx))
 	} else {
-		got.failure = nackFor(task, err) // here, because the methods of err can panic too, as for a nil pointer
+		got.failure = nackFor(err) // here, because the methods of err can panic too, as for a nil pointer
 	}
 	returned = true
 }
@@ -123,7 +123,7 @@ func (r *run) await(ctx context.Context, task attempt, ended <-chan outcome) out
 			r.places.add(usage{stuck: 1})
 			defer r.places.add(usage{stuck: -1})
 		case <-r.abandoned.Done():
-			return outcome{failure: nackFor(task, cause), told: cause}
+			return outcome{failure: nackFor(cause), told: cause}
 		}
 	}
 }

@@ -2,7 +2,6 @@ package fila
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -11,7 +10,7 @@ import (
 func TestRetriesBeginQuicklyAndSpanAnHour(t *testing.T) {
 	var total time.Duration
 	for attempt := 1; attempt < 20; attempt++ {
-		delay := retryDelay(errors.New("failed"), attempt)
+		delay := retryDelay(attempt)
 		if least := 100 * time.Millisecond << (attempt - 1); attempt <= 5 && (delay < least || delay > least*5/4) {
 			t.Errorf("after attempt %d: %v", attempt, delay)
 		}
@@ -20,7 +19,7 @@ func TestRetriesBeginQuicklyAndSpanAnHour(t *testing.T) {
 	if total < 55*time.Minute || total > 70*time.Minute {
 		t.Errorf("20 attempts span %v", total)
 	}
-	if delay := retryDelay(errors.New("failed"), 1000); delay < 7*time.Minute || delay > 9*time.Minute {
+	if delay := retryDelay(1000); delay < 7*time.Minute || delay > 9*time.Minute {
 		t.Errorf("after attempt 1000: %v", delay)
 	}
 }

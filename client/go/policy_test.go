@@ -1,7 +1,6 @@
 package fila
 
 import (
-	"errors"
 	"os"
 	"strconv"
 	"strings"
@@ -53,7 +52,7 @@ func TestSettlementFollowsTheSharedTables(t *testing.T) {
 	})
 	checkTable(t, "tidy_ups", func(row []string) bool { return tidyUpMax == time.Duration(numberIn(row[0]))*time.Second })
 	checkTable(t, "retries", func(row []string) bool {
-		delay, least := retryDelay(errors.New("failed"), int(numberIn(row[0]))), time.Duration(numberIn(row[1]))*time.Millisecond
+		delay, least := retryDelay(int(numberIn(row[0]))), time.Duration(numberIn(row[1]))*time.Millisecond
 		return least <= delay && delay <= least*5/4
 	})
 }

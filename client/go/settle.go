@@ -30,17 +30,20 @@ const (
 var settling = tryFor{Duration: settleTimeout}
 
 // nackFor returns the request for a task that has failed or is snoozed, without its lease.
-func nackFor(task attempt, err error) *filapb.NackRequest {
+func nackFor(err error) *filapb.NackRequest {
 	if chosen := snoozeIn(err); chosen != nil {
 		delay := durationpb.New(possibleDelay(chosen.Delay))
 		return &filapb.NackRequest{Reason: cutReason(chosen.Reason), Delay: delay, Snooze: true, WholeGroup: chosen.WholeGroup}
 	}
 	reason := reasonOf(err)
 	request := &filapb.NackRequest{Reason: reason, StackTrace: errorTrace(err, reason), Reject: errors.As(err, new(*RejectError))}
-	if !request.Reject {
-		// The delay also goes with Backoff, which a new 0.6.0 cluster can ignore until its leader has heard every node.
-		request.Delay = durationpb.New(retryDelay(err, int(task.Attempt)))
-		request.Backoff = !errors.As(err, new(*RetryAfterError))
+	var chosen *RetryAfterError
+	switch {
+	case request.Reject:
+	case errors.As(err, &chosen):
+		request.Delay = durationpb.New(possibleDelay(chosen.Delay))
+	default:
+		request.Backoff = true
 	}
 	return request
 }
@@ -66,9 +69,9 @@ func (r *run) succeed(ctx context.Context, task attempt, result []byte, followUp
 		r.logger.Warn("fila: a task has to be done again", "task", task.TaskId, "error", err)
 		r.nack(ctx, task, &filapb.NackRequest{NotBegun: true})
 	case len(followUps) > 0 && next == rejectTask:
-		r.nack(ctx, task, nackFor(task, Reject(fmt.Errorf("a follow-up task can't be added: %s", status.Convert(err).Message()))))
+		r.nack(ctx, task, nackFor(Reject(fmt.Errorf("a follow-up task can't be added: %s", status.Convert(err).Message()))))
 	default:
-		r.nack(ctx, task, nackFor(task, RetryAfter(max(retryDelay(err, int(task.Attempt)), lengthen(refusedDelayMin)), err)))
+		r.nack(ctx, task, nackFor(RetryAfter(max(retryDelay(int(task.Attempt)), lengthen(refusedDelayMin)), err)))
 	}
 }
 
@@ -149,11 +152,8 @@ func leasesOf(tasks []*filapb.LeasedTask) (leases []*filapb.LeaseRef) {
 	return leases
 }
 
-func retryDelay(err error, attempt int) time.Duration {
-	var chosen *RetryAfterError
-	if errors.As(err, &chosen) {
-		return possibleDelay(chosen.Delay)
-	}
+// retryDelay returns the backoff of a queue without retry settings.
+func retryDelay(attempt int) time.Duration {
 	return lengthen(min(retryDelayMin<<min(max(attempt, 1)-1, retryDoublesMax), retryDelayMax))
 }
 

@@ -225,8 +225,9 @@ def after_failure(task: Task, error: BaseException) -> Settlement:
     if isinstance(error, Reject):
         return _rejected(task, chosen_reason(error), stack_trace_of(error))
     if isinstance(error, Later):
-        request = returned(task, text_of(error), _chosen_delay(error))
-        request.snooze, request.whole_group, request.backoff = True, bool(error.whole_group), False
+        delay = _chosen_delay(error)
+        request = returned(task, text_of(error), retry_delay(task.attempt) if delay is None else delay)
+        request.snooze, request.whole_group = True, bool(error.whole_group)
         return request
     if isinstance(error, Retry):
         return returned(task, chosen_reason(error), _chosen_delay(error), stack_trace_of(error))
@@ -243,10 +244,9 @@ def _chosen_delay(error: Union[Later, Retry]) -> Optional[float]:
 
 def returned(task: Task, reason: str, delay: Optional[Seconds] = 0.0, stack_trace: str = "") -> queue_pb2.NackRequest:
     """The request that gives a task back to be tried again. Counts as an attempt. With None, the queue's backoff applies."""
-    # A delay also goes with `backoff`, which a new 0.6.0 cluster can ignore until its leader has heard every node.
     return queue_pb2.NackRequest(queue=task.queue, leases=[lease_with_progress(task)], reason=cut(reason),
-                                 delay=duration(retry_delay(task.attempt) if delay is None else delay),
-                                 backoff=delay is None, stack_trace=stack_trace)
+                                 delay=None if delay is None else duration(delay), backoff=delay is None,
+                                 stack_trace=stack_trace)
 
 
 def _rejected(task: Task, reason: str, stack_trace: str = "") -> queue_pb2.NackRequest:

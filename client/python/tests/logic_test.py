@@ -608,9 +608,9 @@ class Workers(unittest.TestCase):
         self.assertEqual((request.lease.result, request.follow_ups[0].queue, request.follow_ups[0].task.priority),
                          (b"ok", "next", 3))
 
-    def test_return_failed_tasks_with_the_reason_and_a_growing_delay(self):
+    def test_return_failed_tasks_with_the_reason_and_the_backoff(self):
         request = workers.after_failure(self.task, KeyError("é" * 2000))
-        self.assertEqual((400 <= request.delay.ToMilliseconds() <= 500, request.not_begun), (True, False))
+        self.assertEqual((request.backoff, request.HasField("delay"), request.not_begun), (True, False, False))
         self.assertLessEqual(len(request.reason.encode()), 1024)
         for attempt, least in (1, 0.1), (2, 0.2), (5, 1.6), (13, 409.6), (14, 420), (999, 420):
             delays = sorted(workers.retry_delay(attempt) / least for _ in range(500))

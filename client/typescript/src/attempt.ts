@@ -179,7 +179,7 @@ export class Attempt implements ResumableTask {
     if (chosen && mistakes.has(error)) this.#around.warnOnce(error.name, `fila: ${mistakes.get(error)} (logged only once)`);
     const reason = forPeople(chosen && error.message ? String(error.message) : summaryOf(error), REASON_MOST);
     if (error instanceof Snooze) {
-      const {delay} = this.delayOf(() => error.delay, this.attempt + this.snoozes);
+      const {delay = durationOf("delay", retryDelay(this.attempt + this.snoozes))} = this.delayOf(() => error.delay);
       return this.returned({reason, delay, snooze: true, whole_group: error.wholeGroup});
     }
     const trace = stackOf(error), stack_trace = forPeople(trace, STACK_MOST), {logger, backoff} = this.#around;
@@ -212,7 +212,7 @@ export class Attempt implements ResumableTask {
   }
 
   /** The queue's backoff applies if the program names no delay, or a wrong one, such as NaN from a missing header. */
-  private delayOf(choose: () => unknown, tries = this.attempt): Pick<Nack, "delay" | "backoff"> {
+  private delayOf(choose: () => unknown): Pick<Nack, "delay" | "backoff"> {
     let delay: unknown;
     try {
       delay = choose();
@@ -220,8 +220,7 @@ export class Attempt implements ResumableTask {
       this.#around.logger.warn(`fila: the worker's backoff has failed: ${summaryOf(error)}`);
     }
     if (typeof delay === "number" && !Number.isNaN(delay)) return {delay: durationOf("delay", Math.max(0, Math.min(delay, DELAY_MOST)))};
-    // A delay also goes with `backoff`, which a new 0.6.0 cluster can ignore until its leader has heard every node.
-    return {delay: durationOf("delay", retryDelay(tries)), backoff: true};
+    return {backoff: true};
   }
 }
 

@@ -147,7 +147,7 @@ class Attempt {
             this.#around.warnOnce(error.name, `fila: ${delivery_js_1.mistakes.get(error)} (logged only once)`);
         const reason = (0, encoding_js_1.forPeople)(chosen && error.message ? String(error.message) : (0, reasons_js_1.summaryOf)(error), REASON_MOST);
         if (error instanceof delivery_js_1.Snooze) {
-            const { delay } = this.delayOf(() => error.delay, this.attempt + this.snoozes);
+            const { delay = (0, encoding_js_1.durationOf)("delay", (0, policy_js_1.retryDelay)(this.attempt + this.snoozes)) } = this.delayOf(() => error.delay);
             return this.returned({ reason, delay, snooze: true, whole_group: error.wholeGroup });
         }
         const trace = (0, reasons_js_1.stackOf)(error), stack_trace = (0, encoding_js_1.forPeople)(trace, STACK_MOST), { logger, backoff } = this.#around;
@@ -179,7 +179,7 @@ class Attempt {
         return { result_problem: problem };
     }
     /** The queue's backoff applies if the program names no delay, or a wrong one, such as NaN from a missing header. */
-    delayOf(choose, tries = this.attempt) {
+    delayOf(choose) {
         let delay;
         try {
             delay = choose();
@@ -189,8 +189,7 @@ class Attempt {
         }
         if (typeof delay === "number" && !Number.isNaN(delay))
             return { delay: (0, encoding_js_1.durationOf)("delay", Math.max(0, Math.min(delay, DELAY_MOST))) };
-        // A delay also goes with `backoff`, which a new 0.6.0 cluster can ignore until its leader has heard every node.
-        return { delay: (0, encoding_js_1.durationOf)("delay", (0, policy_js_1.retryDelay)(tries)), backoff: true };
+        return { backoff: true };
     }
 }
 exports.Attempt = Attempt;

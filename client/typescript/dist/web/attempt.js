@@ -134,7 +134,7 @@ export class Attempt {
             this.#around.warnOnce(error.name, `fila: ${mistakes.get(error)} (logged only once)`);
         const reason = forPeople(chosen && error.message ? String(error.message) : summaryOf(error), REASON_MOST);
         if (error instanceof Snooze) {
-            const { delay } = this.delayOf(() => error.delay, this.attempt + this.snoozes);
+            const { delay = durationOf("delay", retryDelay(this.attempt + this.snoozes)) } = this.delayOf(() => error.delay);
             return this.returned({ reason, delay, snooze: true, whole_group: error.wholeGroup });
         }
         const trace = stackOf(error), stack_trace = forPeople(trace, STACK_MOST), { logger, backoff } = this.#around;
@@ -164,7 +164,7 @@ export class Attempt {
         }
         return { result_problem: problem };
     }
-    delayOf(choose, tries = this.attempt) {
+    delayOf(choose) {
         let delay;
         try {
             delay = choose();
@@ -174,7 +174,7 @@ export class Attempt {
         }
         if (typeof delay === "number" && !Number.isNaN(delay))
             return { delay: durationOf("delay", Math.max(0, Math.min(delay, DELAY_MOST))) };
-        return { delay: durationOf("delay", retryDelay(tries)), backoff: true };
+        return { backoff: true };
     }
 }
 function stepsOf(value) {
