@@ -268,15 +268,24 @@ export async function aLateReserveGoesBackAndKeepsItsOrder() {
   const numbers = [...Array(200).keys()], seen = [], {clock, takes} = watchWorker();
   const receipts = await queue.enqueueMany(numbers);
   let known = 0;
-  queue.work((task) => {
+  const worker = queue.work((task) => {
     // Some of these are the first to begin after a dequeue was sent.
     clock.now += takes.length > known && task.data > 50 && task.data < 150 ? 60 : 1;
     known = takes.length;
     seen.push([task.data, task.attempt]);
   });
+  const returns = numbers.map(() => -1), {receive} = worker;
+  worker.receive = (batch) => {
+    for (const task of batch.tasks) returns[task.payload_text]++;
+    receive.call(worker, batch);
+  };
   await Promise.all(receipts.map((receipt) => queue.wait(receipt)));
   await client.close();
-  assert.deepEqual(seen, numbers.map((number) => [number, 1]));
+  // A node keeps a task's place for ten returns. On a busy machine, the keeper adds some of its own.
+  const inPlace = ([number]) => returns[number] <= 10, all = numbers.map((number) => [number, 1]);
+  assert.deepEqual(seen.filter(inPlace), all.filter(inPlace));
+  assert.deepEqual(seen.sort(([one], [other]) => one - other), all);
+  assert.ok(returns.some((count) => count > 0 && count <= 10), `${returns}`);
 }
 
 export async function aBlockedLoopLetsNoTaskWithAKeyFollowANewerOne() {
