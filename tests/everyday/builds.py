@@ -1,6 +1,6 @@
 """Builds the shop's drivers with the libraries of this tree, or of a release.
 
-Unlike the drivers of tests/behaviour, they use only what 0.4.0 already had. Each has two commands:
+Unlike the drivers of tests/behaviour, they use only what the last release has. Each has two commands:
 
   serve CALLERS       adds each line of stdin, a job of jobs.py. So many callers share one client.
                       Prints "added ID" or "failed ID WHY"; the stub also prints "retries ID WHY"
@@ -55,12 +55,8 @@ def go(tree, folder):
     return Driver([folder / "shop"], {})
 
 
-def typescript(tree, folder):
-    package = tree / "client/typescript"
-    if not (package / "dist").exists():  # it is committed since 0.5.0
-        output_of(package / "build.sh", folder, seconds=BUILD_SECONDS)
-        package = folder / "node_modules/fila"
-    return Driver([need("node"), DRIVERS / "shop.js"], {"SHOP_PACKAGE": str(package)})
+def typescript(tree, _):
+    return Driver([need("node"), DRIVERS / "shop.js"], {"SHOP_PACKAGE": str(tree / "client/typescript")})
 
 
 def cpp(tree, _):

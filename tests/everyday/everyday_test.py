@@ -62,7 +62,7 @@ def check(begin, test, titles, reference, day):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("patterns", nargs="*", help="run only these, such as go, Distance or celery.Settings")
-    parser.add_argument("--release", default="last", help="compare with this one: 0.4.0 or later (default last)")
+    parser.add_argument("--release", default="last", help="compare with this one (default last)")
     parser.add_argument("--subject", default="main", help="judge this release instead of main")
     parser.add_argument("--servers", help="play only the story, without its outage, on this idle cluster")
     parser.add_argument("--jobs", type=int, default=4, help="how many days are played at a time (default 4)")

@@ -45,7 +45,7 @@ def handle(task):
     if job["reject"]:
         call("Nack", queue=task.queue, leases=[lease], reject=True, reason="the card is invalid")
     elif fails(job, task.attempt):
-        seconds, nanos = divmod(50_000_000 << task.attempt, 10 ** 9)  # 0.4.0 has no `backoff`
+        seconds, nanos = divmod(50_000_000 << task.attempt, 10 ** 9)
         call("Nack", queue=task.queue, leases=[lease], delay={"seconds": seconds, "nanos": nanos})
     elif job["next"]:
         try:
