@@ -181,11 +181,10 @@ void AddWarnings(const StatusView& view, v1::GetClusterStatusResponse* status) {
                                       " has all that the others have. If a node has the wrong disk, put its own back. ",
                                       "Otherwise, run `fila cluster recover` to go on with that data"));
   }
-  if (view.unheard_by_old_leader != kNoNode) {
-    status->add_warnings(absl::StrCat(
-        "node ", ToInt(view.options.id), " holds writes back, because a leader of 0.6.0 can follow older rules while ",
-        "node ", ToInt(view.unheard_by_old_leader), " is away. Start that node, or run `fila cluster transfer --to ",
-        ToInt(view.options.id), "`"));
+  if (view.own.held_by_old_rules) {
+    status->add_warnings(absl::StrCat("node ", ToInt(view.options.id), " holds writes back, because a leader of 0.6.0 ",
+                                      "follows older rules until it has heard every node. Start the missing node, ",
+                                      "or run `fila cluster transfer --to ", ToInt(view.options.id), "`"));
   }
   if (view.voters.size() % 2 == 0) {
     status->add_warnings(absl::StrCat("the number of voters is even: ", view.voters.size(),

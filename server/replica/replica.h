@@ -69,6 +69,7 @@ struct View {
   ClockPair remembered_clocks;        // as in the metadata
   Configuration voters;               // the newest configuration known to be committed; no members while blank
   std::optional<CallEnd> sends_away;  // why it sends its callers away, if it does (rule 19)
+  bool held_by_old_rules = false;     // it has held commands back from its leader, and would do so again
 };
 
 class Replica {

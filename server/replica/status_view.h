@@ -44,7 +44,6 @@ struct StatusView {
   const KnownLeader* leader = nullptr;  // unlike own.leader, also one that does not serve yet
   bool too_few_voters = false;          // rule 23
   NodeId recovery_source = kNoNode;
-  NodeId unheard_by_old_leader = kNoNode;  // as in Standing
 
   // The other nodes.
   const Addresses& setting;  // `peers`

@@ -80,21 +80,18 @@ std::vector<Epoch> Replica::Impl::LastEpochs(size_t entries_max) const {
 }
 
 Standing Replica::Impl::standing() const {
-  Standing standing{.leader = leader() && !guard_.set_aside() ? std::optional(*leader()) : std::nullopt,
-                    .leads = Leading(),
-                    .admits = Admitting(),
-                    .commit = commit_,
-                    .applied = applied_.index,
-                    .committed_at = committed_at_,
-                    .set_aside = guard_.set_aside()};
-  static_assert(queue::kLastRelease == "0.6.0", "no later leader needs this check, so delete it with kept_version_");
-  if (kept_version_ >= queue::kApplyVersionOldest || !standing.follows()) return standing;
-  const auto leading = peers_.find(standing.leader->epoch.node);
-  if (leading == peers_.end() || !leading->second.version.starts_with("0.6.")) return standing;
-  for (const auto& [id, peer] : peers_) {
-    if (id != leading->first && TakesPart(id) && !Reachable(id)) standing.unheard_by_old_leader = id;
-  }
-  return standing;
+  static_assert(queue::kLastRelease == "0.6.0", "no later leader names older rules, so delete Standing::old_rules");
+  const bool old_rules = kept_version_ < queue::kApplyVersionOldest && leader() &&
+                         peers_.contains(leader()->epoch.node) &&
+                         peers_.at(leader()->epoch.node).version.starts_with("0.6.");
+  return {.leader = leader() && !guard_.set_aside() ? std::optional(*leader()) : std::nullopt,
+          .leads = Leading(),
+          .admits = Admitting(),
+          .commit = commit_,
+          .applied = applied_.index,
+          .committed_at = committed_at_,
+          .set_aside = guard_.set_aside(),
+          .old_rules = old_rules};
 }
 
 v1::GetClusterStatusResponse Replica::Impl::ClusterStatus(const Now& now) const {
@@ -117,7 +114,6 @@ v1::GetClusterStatusResponse Replica::Impl::ClusterStatus(const Now& now) const 
                           .leader = leader(),
                           .too_few_voters = too_few_voters,
                           .recovery_source = recovery_source,
-                          .unheard_by_old_leader = standing().unheard_by_old_leader,
                           .setting = setting_,
                           .listed = listed_,
                           .links = links_,

@@ -111,6 +111,13 @@ Error FromCallEnd(CallEnd end) {
                   "This node is set aside, because its data has another history than its cluster's; nothing was done. "
                   "Retry with another node. `fila status` says how to repair this one.",
               .retry_after = absl::Milliseconds(200)};
+    case CallEnd::kOldRules:
+      return {.code = StatusCode::UNAVAILABLE,
+              .reason = "NO_LEADER",
+              .message =
+                  "The leader has version 0.6.0, and follows older rules until it has heard every node; nothing was "
+                  "done. Start the missing node, or make this one the leader with `fila cluster transfer`.",
+              .retry_after = absl::Seconds(1)};
     case CallEnd::kDone:
       break;
   }

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <future>
 #include <iostream>
 #include <set>
 #include <string>
@@ -189,8 +190,25 @@ TEST(Upgrade, TheFeaturesOfTheReleaseWorkInEveryMixEvenIfANodeWasNeverHeard) {
   }
 }
 
-// Such a leader would confirm a debounce key, and ignore it.
-TEST(Upgrade, ANewNodePassesNoWritesToAnOldLeaderThatHasNeverHeardAVoter) {
+// Calls node 2 itself: `fila` and the libraries would go to the leader.
+CallStatus EnqueueWithATimeLimit(MixedCluster* cluster) {
+  v1::EnqueueRequest request;
+  request.set_queue("q");
+  request.mutable_task()->set_task_id("limited");
+  request.mutable_task()->mutable_time_limit()->set_seconds(5);
+  grpc::ClientContext context;
+  context.set_deadline(absl::ToChronoTime(absl::Now() + kPatience));
+  v1::EnqueueResponse response;
+  return ToCallStatus(cluster->api(2).queue().Enqueue(&context, request, &response));
+}
+
+void ExpectTheTimeLimit(MixedCluster* cluster) {
+  EXPECT_THAT(cluster->Ask(2, {"task", "get", "--queue", "q", "limited", "--json"}).out,
+              HasSubstr(R"("time_limit":"5s")"));
+}
+
+// Such a leader would confirm a time limit, and ignore it.
+TEST(Upgrade, ANewNodePassesNoWritesToAnOldLeaderUntilThatHasHeardEveryVoter) {
   MixedCluster cluster(LastRelease());
   ASSERT_TRUE(cluster.WaitUntilWhole());
   cluster.Replace(2, ThisBuild());
@@ -199,18 +217,31 @@ TEST(Upgrade, ANewNodePassesNoWritesToAnOldLeaderThatHasNeverHeardAVoter) {
   for (const int id : {2, 3}) cluster.Start(id);
   v1::GetClusterStatusResponse status;
   ASSERT_TRUE(WaitUntil(kPatience, [&] { return cluster.api(2).Status(&status).ok() && status.leader_id() == 3; }));
-  EXPECT_THAT(status.warnings(),
-              ::testing::Contains(HasSubstr("Start that node, or run `fila cluster transfer --to 2`")));
-  EXPECT_EQ(cluster.api(2).Enqueue("q", "refused", "x", nullptr, absl::Seconds(1)).reason, "NO_LEADER");
+  std::future<CallStatus> held = std::async(std::launch::async, EnqueueWithATimeLimit, &cluster);
+  EXPECT_TRUE(WaitUntil(kPatience, [&] { return cluster.api(2).Status(&status).ok() && status.warnings_size() > 0; }));
+  EXPECT_THAT(status.warnings(), ::testing::Contains(HasSubstr("or run `fila cluster transfer --to 2`")));
+  EXPECT_THAT(cluster.api(2).Enqueue("q", "refused", "x", nullptr, absl::Seconds(1)).message,
+              HasSubstr("nothing was done. Start the missing node"));
 
   cluster.Start(1);
+  EXPECT_TRUE(held.get().ok());
+  ExpectTheTimeLimit(&cluster);
   ASSERT_TRUE(cluster.WaitUntilWhole());
-  EXPECT_TRUE(cluster.api(2).Enqueue("q", "first", "x").ok());
   cluster.ExpectSameStates();
+}
+
+TEST(Upgrade, TheFirstWriteOfAClusterCanComeWhileANodeRestarts) {
+  MixedCluster cluster(LastRelease());
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  cluster.Replace(2, ThisBuild());
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  ASSERT_TRUE(cluster.MakeLeader(3));
   cluster.Kill(1);
+  v1::GetClusterStatusResponse status;
   ASSERT_TRUE(
       WaitUntil(kPatience, [&] { return cluster.api(2).Status(&status).ok() && !status.members(0).reachable(); }));
-  EXPECT_TRUE(cluster.api(2).Enqueue("q", "second", "x").ok()) << "the store now keeps today's rules";
+  EXPECT_TRUE(EnqueueWithATimeLimit(&cluster).ok());
+  ExpectTheTimeLimit(&cluster);
 }
 
 TEST(Upgrade, EitherBuildRemovesANodeOfTheOtherAndAddsItAgain) {

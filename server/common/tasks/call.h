@@ -33,6 +33,7 @@ enum class CallEnd : uint8_t {
   kUnknown,     // the deadline passed after the call was sent to the log; it may or may not be done
   kLeaderLost,  // the same, but the node gave up before the deadline, because it has no leader
   kSetAside,    // the node is set aside; nothing was done
+  kOldRules,    // the leader still follows the rules of an earlier release; nothing was done
 };
 
 struct CallOutcome {

@@ -6,6 +6,18 @@
 #include "server/replica/calls/client_calls.h"
 
 namespace fila::replica {
+namespace {
+
+// Whether the task state applies it for a client of this node.
+bool IsCommandOfClient(const Call& call) {
+  const auto* write = std::get_if<WriteCall>(&call.request);
+  const bool changes_members =
+      call.command_class == CommandClass::kReplaceMember || call.command_class == CommandClass::kChangeMember;
+  return call.origin == kNoNode &&
+         (write != nullptr ? !write->own && !changes_members : std::holds_alternative<DequeueCall>(call.request));
+}
+
+}  // namespace
 
 ClientCalls::ClientCalls(StepContext* step, Protocol* protocol)
     : step_(*step),
@@ -172,11 +184,18 @@ void ClientCalls::RouteWaiting() {
   const NodeId leader = UsableLeader();
   NoteWaiting(leader);
   if (leader == kNoNode || (standing.serves() && !standing.admits)) return;
+  const auto is_held = [&](CallNumber number) { return standing.old_rules && IsCommandOfClient(*calls_.Find(number)); };
+  // An empty release changes no task. If its batch names today's rules, they are kept, and the wait is over.
+  if (standing.old_rules && now_.monotonic >= probed_at_ + options_.heartbeat_timeout &&
+      std::ranges::any_of(calls_.waiting(), is_held)) {
+    probed_at_ = now_.monotonic;
+    Release({});
+  }
   for (const CallNumber number : std::vector<CallNumber>(calls_.waiting().begin(), calls_.waiting().end())) {
     Call& call = *calls_.Find(number);
     if (standing.serves()) {
       Admit(call);
-    } else {
+    } else if (!is_held(number)) {
       BringToLeader(call);
     }
   }
@@ -187,9 +206,6 @@ void ClientCalls::BringToLeader(Call& call) {
     Refuse(call.origin, call.id, peer::v1::FORWARD_REFUSAL_NOT_LEADER);
     return calls_.Erase(call);
   }
-  const bool changes_members =
-      call.command_class == CommandClass::kReplaceMember || call.command_class == CommandClass::kChangeMember;
-  if ((call.dequeue() || (call.write() && !changes_members)) && protocol_.standing().holds_commands()) return;
   if (call.write()) call.write()->in_section = false;  // its last turn in the section is over
   auto* transfer = std::get_if<TransferCall>(&call.request);
   if (transfer && TransferDone(transfer)) return Answer(call, Ended(CallEnd::kDone));
@@ -332,7 +348,8 @@ void ClientCalls::EndOverdueParking() {
 CallEnd ClientCalls::WhyNotDone(const Call& call) const {
   if (call.may_be_logged) return CallEnd::kUnknown;
   const Standing standing = protocol_.standing();
-  if (!standing.leader || !standing.leader->serving || standing.holds_commands()) return CallEnd::kNoLeader;
+  if (!standing.leader || !standing.leader->serving) return CallEnd::kNoLeader;
+  if (standing.old_rules && IsCommandOfClient(call)) return CallEnd::kOldRules;
   const bool commits = standing.committed_at >= call.arrived_at &&
                        now_.monotonic < standing.committed_at + 2 * options_.heartbeat_interval;
   return standing.leads && !commits ? CallEnd::kNoLeader : CallEnd::kOverloaded;
@@ -427,6 +444,7 @@ absl::Time ClientCalls::NextWake() const {
 void ClientCalls::Describe(View* view) const {
   view->calls_waiting = calls_.waiting().size();
   view->sends_away = sends_away_;
+  view->held_by_old_rules = probed_at_ != absl::InfinitePast() && protocol_.standing().old_rules;
   view->in_section = section_.held();
   view->section_wanted = section_.phase() == RicartAgrawala::Phase::kWanted;
   view->section_epoch = section_epoch_;

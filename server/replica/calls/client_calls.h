@@ -237,6 +237,7 @@ class ClientCalls {
   absl::Time forward_check_at_ = absl::InfinitePast();
   CallNumber forwarded_again_through_ = 0;                // where the last check ended, if more dequeues were late
   absl::Time answers_lost_until_ = absl::InfinitePast();  // answers to calls forwarded before this time may be lost
+  absl::Time probed_at_ = absl::InfinitePast();           // whether the leader has Standing::old_rules
 
   // On the leader.
   uint64_t serving_round_ = 0;         // the round of its epoch; 0: not serving

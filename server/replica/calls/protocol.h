@@ -32,13 +32,12 @@ struct Standing {
   absl::Time committed_at;  // when this node last committed an entry as the leader
   bool set_aside = false;
   // Until the task state keeps its version, a leader of 0.6.0 follows older rules while it has never heard some node.
-  // It would confirm what those ignore, such as a checkpoint. So commands wait here while that may be so of this node.
-  NodeId unheard_by_old_leader = kNoNode;
+  // It would confirm what those ignore, such as a checkpoint. So the commands of this node's clients wait.
+  bool old_rules = false;
 
   bool serves() const { return leads && leader->serving; }
   // Follows a leader that serves.
   bool follows() const { return !leads && leader && leader->serving; }
-  bool holds_commands() const { return unheard_by_old_leader != kNoNode; }
 };
 
 // An entry of the log. Equal hashes mean equal logs up to and including it.

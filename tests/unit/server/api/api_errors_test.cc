@@ -23,6 +23,7 @@ TEST(ApiErrors, EachOutcomeHasItsCodeReasonAndRetry) {
       {CallEnd::kDiskLow, grpc::StatusCode::RESOURCE_EXHAUSTED, "DISK_LOW", true},
       {CallEnd::kStopping, grpc::StatusCode::UNAVAILABLE, "NODE_STOPPING", true},
       {CallEnd::kSetAside, grpc::StatusCode::UNAVAILABLE, "SET_ASIDE", true},
+      {CallEnd::kOldRules, grpc::StatusCode::UNAVAILABLE, "NO_LEADER", true},
       {CallEnd::kNoSuchNode, grpc::StatusCode::NOT_FOUND, "NO_SUCH_NODE", false},
       {CallEnd::kNotReady, grpc::StatusCode::FAILED_PRECONDITION, "NODE_NOT_READY", true},
       {CallEnd::kUnknown, grpc::StatusCode::DEADLINE_EXCEEDED, "OUTCOME_UNKNOWN", false},

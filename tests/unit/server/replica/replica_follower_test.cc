@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -124,30 +123,25 @@ TEST(ReplicaFollower, AsksForMoreIfAPartEndsWhereItsCopyDoes) {
 using peer::v1::Forward;
 using ::testing::ElementsAre;
 
-// The calls come before the follower knows who leads.
-TEST(ReplicaFollower, CommandsWaitWhileAnOldLeaderMayNotHaveHeardANode) {
-  const std::vector<std::function<void(Follower*)>> cures = {
-      [](Follower* follower) { follower->Hear(NodeId{2}, "0.6.0"); },
-      [](Follower* follower) {
-        follower->Step(Applied{.state = {}, .results = {}, .hints = {}, .kept_version = queue::kApplyVersionOldest});
-      }};
-  for (const auto& cure : cures) {
-    Follower follower;
-    follower.Step(PeerDisconnected{NodeId{2}});
-    follower.SubmitEachKind();
-    follower.Hear(kFirst.node, "0.6.0");
-    EXPECT_THAT(std::exchange(follower.forwarded, {}), ElementsAre(Forward::kReadIndex, Forward::kTransfer));
-    follower.Step(PeerConnected{NodeId{2}, ""});
-    cure(&follower);
+// The calls come before the follower knows who leads. That it hears all nodes says nothing about the leader.
+TEST(ReplicaFollower, CommandsWaitUntilAnOldLeaderHasNamedTodaysRules) {
+  Follower follower;
+  follower.SubmitEachKind();
+  follower.Hear(NodeId{2}, "0.6.0");
+  follower.Hear(kFirst.node, "0.6.0");
+  EXPECT_THAT(std::exchange(follower.forwarded, {}),
+              ElementsAre(Forward::kReadIndex, Forward::kTransfer, Forward::kCommand));
+  for (const uint32_t version : {queue::kApplyVersionOldest - 1, queue::kApplyVersionOldest}) {
+    EXPECT_THAT(follower.forwarded, ElementsAre());
+    follower.Step(Applied{.state = {}, .results = {}, .hints = {}, .kept_version = version});
     follower.Step(Drained{});
-    EXPECT_THAT(follower.forwarded, ElementsAre(Forward::kEnqueue, Forward::kDequeue));
   }
+  EXPECT_THAT(follower.forwarded, ElementsAre(Forward::kEnqueue, Forward::kDequeue));
 }
 
-TEST(ReplicaFollower, AnAbsentNodeHoldsNothingUpOnceTheLeaderOrTheStateHasTodaysRules) {
+TEST(ReplicaFollower, NothingWaitsOnceTheLeaderOrTheStateHasTodaysRules) {
   for (const bool kept : {false, true}) {
     Follower follower(kept ? queue::kApplyVersionOldest : 0);
-    follower.Step(PeerDisconnected{NodeId{2}});
     follower.SubmitEachKind();
     follower.Hear(kFirst.node, kept ? "0.6.0" : "0.7.0");
     EXPECT_THAT(follower.forwarded,
