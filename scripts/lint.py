@@ -298,7 +298,7 @@ def main() -> int:
         ("clang-tidy", lambda paths: clang_tidy(paths, build), files["c++"]),
     ]
     return run({f"Lint.{name}": functools.partial(lint, name, check, paths) for name, check, paths in linters if paths},
-               patterns=arguments.only.replace(",", " ").split())
+               jobs=len(os.sched_getaffinity(0)), patterns=arguments.only.replace(",", " ").split())
 
 
 if __name__ == "__main__":
