@@ -61,7 +61,7 @@ type QueueServiceClient interface {
 	// Adds a task to a queue, and creates the queue if necessary. Returns once a majority of the nodes has the task on
 	// disk. A repeat with the same task_id returns the same receipt with duplicate = true, until the task has finished
 	// and its queue's dedup window (10 minutes by default) is over. A repeat with another payload or other headers gets
-	// ALREADY_EXISTS (TASK_ID_CONFLICT).
+	// ALREADY_EXISTS (TASK_ID_CONFLICT). For the id of a cancelled task or a dead letter, see NewTask.request_id.
 	Enqueue(ctx context.Context, in *EnqueueRequest, opts ...grpc.CallOption) (*EnqueueResponse, error)
 	// Adds 1 to 1,000 tasks to one queue or to several, and returns one result per task, in order. An invalid task fails
 	// alone, as does one whose queue is full, paused or forbidden. If the batch is atomic, it fails as a whole, with the
@@ -93,7 +93,9 @@ type QueueServiceClient interface {
 	// and a lease with an invalid task_id gets ACK_STATUS_NOT_FOUND. Only an invalid `start`, `credit` or `begun` ends the
 	// stream with INVALID_ARGUMENT.
 	Consume(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConsumeRequest, ConsumeResponse], error)
-	// Finishes tasks that are done. Returns one status per lease, in order.
+	// Finishes tasks that are done. Returns one status per lease, in order. An ack also counts after its lease has expired
+	// or was nacked, even for a dead letter, until the task is leased again, redriven or cancelled. It does not count
+	// after a time limit or a release.
 	Ack(ctx context.Context, in *AckRequest, opts ...grpc.CallOption) (*AckResponse, error)
 	// Finishes a task and adds the next ones, in any queues: all of it, or nothing. So a pipeline neither loses nor
 	// repeats a step. If a follow-up task is refused, the call fails, and the task stays leased. After INVALID_ARGUMENT,
@@ -105,7 +107,7 @@ type QueueServiceClient interface {
 	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
 	// For a caller who also has `status` or `admin`, it looks into the queue's history too.
 	WaitTask(ctx context.Context, in *WaitTaskRequest, opts ...grpc.CallOption) (*WaitTaskResponse, error)
-	// Returns tasks to the queue, now or after a delay. Returns one status per lease, in order. If this was the last
+	// Returns tasks to the queue, by default after its backoff. Returns one status per lease, in order. If this was the last
 	// attempt that the queue allows (max_attempts, 20 by default), the task becomes a dead letter instead: it is kept,
 	// but not delivered until AdminService.RedriveTasks returns it to the queue. The same happens when the lease of the
 	// last attempt expires, unless another task may have killed its worker (docs/guide/retries.md).
@@ -267,7 +269,7 @@ type QueueServiceServer interface {
 	// Adds a task to a queue, and creates the queue if necessary. Returns once a majority of the nodes has the task on
 	// disk. A repeat with the same task_id returns the same receipt with duplicate = true, until the task has finished
 	// and its queue's dedup window (10 minutes by default) is over. A repeat with another payload or other headers gets
-	// ALREADY_EXISTS (TASK_ID_CONFLICT).
+	// ALREADY_EXISTS (TASK_ID_CONFLICT). For the id of a cancelled task or a dead letter, see NewTask.request_id.
 	Enqueue(context.Context, *EnqueueRequest) (*EnqueueResponse, error)
 	// Adds 1 to 1,000 tasks to one queue or to several, and returns one result per task, in order. An invalid task fails
 	// alone, as does one whose queue is full, paused or forbidden. If the batch is atomic, it fails as a whole, with the
@@ -299,7 +301,9 @@ type QueueServiceServer interface {
 	// and a lease with an invalid task_id gets ACK_STATUS_NOT_FOUND. Only an invalid `start`, `credit` or `begun` ends the
 	// stream with INVALID_ARGUMENT.
 	Consume(grpc.BidiStreamingServer[ConsumeRequest, ConsumeResponse]) error
-	// Finishes tasks that are done. Returns one status per lease, in order.
+	// Finishes tasks that are done. Returns one status per lease, in order. An ack also counts after its lease has expired
+	// or was nacked, even for a dead letter, until the task is leased again, redriven or cancelled. It does not count
+	// after a time limit or a release.
 	Ack(context.Context, *AckRequest) (*AckResponse, error)
 	// Finishes a task and adds the next ones, in any queues: all of it, or nothing. So a pipeline neither loses nor
 	// repeats a step. If a follow-up task is refused, the call fails, and the task stays leased. After INVALID_ARGUMENT,
@@ -311,7 +315,7 @@ type QueueServiceServer interface {
 	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
 	// For a caller who also has `status` or `admin`, it looks into the queue's history too.
 	WaitTask(context.Context, *WaitTaskRequest) (*WaitTaskResponse, error)
-	// Returns tasks to the queue, now or after a delay. Returns one status per lease, in order. If this was the last
+	// Returns tasks to the queue, by default after its backoff. Returns one status per lease, in order. If this was the last
 	// attempt that the queue allows (max_attempts, 20 by default), the task becomes a dead letter instead: it is kept,
 	// but not delivered until AdminService.RedriveTasks returns it to the queue. The same happens when the lease of the
 	// last attempt expires, unless another task may have killed its worker (docs/guide/retries.md).

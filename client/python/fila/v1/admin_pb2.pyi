@@ -35,6 +35,7 @@ WAIT_KIND_GROUP_ORDER: WaitKind
 WAIT_KIND_GROUP_PAUSE: WaitKind
 WAIT_KIND_GROUP_RATE: WaitKind
 WAIT_KIND_GROUP_SNOOZE: WaitKind
+WAIT_KIND_KEY: WaitKind
 WAIT_KIND_NO_WORKER: WaitKind
 WAIT_KIND_PAUSE: WaitKind
 WAIT_KIND_PRIORITY: WaitKind
@@ -777,7 +778,7 @@ class RunTasksResponse(_message.Message):
     def __init__(self, started: _Optional[int] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
 class Task(_message.Message):
-    __slots__ = ["age", "attempt", "due_time", "end_reason", "end_time", "enqueue_time", "expire_time", "group", "history_number", "last_attempt", "lease_time", "priority", "progress", "queue", "replace_key", "replaced_by", "retrying", "set", "snooze_reason", "snoozes", "state", "task_id", "time_limit", "waits_for", "worker_id"]
+    __slots__ = ["age", "attempt", "due_time", "end_reason", "end_time", "enqueue_time", "expire_time", "group", "history_number", "last_attempt", "lease_time", "priority", "progress", "queue", "replace_key", "replaced_by", "retrying", "set", "snooze_reason", "snoozes", "state", "task_id", "time_limit", "waits_for", "webhook_id", "worker_id"]
     AGE_FIELD_NUMBER: _ClassVar[int]
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     DUE_TIME_FIELD_NUMBER: _ClassVar[int]
@@ -802,6 +803,7 @@ class Task(_message.Message):
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
     TIME_LIMIT_FIELD_NUMBER: _ClassVar[int]
     WAITS_FOR_FIELD_NUMBER: _ClassVar[int]
+    WEBHOOK_ID_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     age: _duration_pb2.Duration
     attempt: int
@@ -827,8 +829,9 @@ class Task(_message.Message):
     task_id: str
     time_limit: _duration_pb2.Duration
     waits_for: _containers.RepeatedCompositeFieldContainer[WaitReason]
+    webhook_id: str
     worker_id: str
-    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., state: _Optional[_Union[TaskState, str]] = ..., attempt: _Optional[int] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_attempt: _Optional[_Union[Attempt, _Mapping]] = ..., priority: _Optional[int] = ..., group: _Optional[str] = ..., expire_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ..., snoozes: _Optional[int] = ..., snooze_reason: _Optional[str] = ..., replace_key: _Optional[str] = ..., replaced_by: _Optional[str] = ..., history_number: _Optional[int] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., lease_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_reason: _Optional[str] = ..., retrying: bool = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., state: _Optional[_Union[TaskState, str]] = ..., attempt: _Optional[int] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_attempt: _Optional[_Union[Attempt, _Mapping]] = ..., priority: _Optional[int] = ..., group: _Optional[str] = ..., expire_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ..., snoozes: _Optional[int] = ..., snooze_reason: _Optional[str] = ..., replace_key: _Optional[str] = ..., replaced_by: _Optional[str] = ..., history_number: _Optional[int] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., lease_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_reason: _Optional[str] = ..., retrying: bool = ..., webhook_id: _Optional[str] = ...) -> None: ...
 
 class TaskFilter(_message.Message):
     __slots__ = ["cause", "ended_before", "ended_from", "group", "headers", "history_number", "max_age", "min_age", "priority", "states", "worker_id"]

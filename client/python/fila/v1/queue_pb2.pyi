@@ -291,7 +291,7 @@ class LeaseRef(_message.Message):
     def __init__(self, task_id: _Optional[str] = ..., lease_token: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., progress: _Optional[_Union[Progress, _Mapping]] = ..., checkpoint: _Optional[bytes] = ..., checkpoint_number: _Optional[int] = ...) -> None: ...
 
 class LeasedTask(_message.Message):
-    __slots__ = ["attempt", "checkpoint", "deferred", "enqueue_time", "group", "headers", "last_attempt", "lease_deadline", "lease_duration", "lease_token", "no_reserve", "payload", "priority", "queue", "set", "snoozes", "task_id", "time_limit", "traceparent", "tracestate"]
+    __slots__ = ["attempt", "checkpoint", "deferred", "enqueue_time", "group", "headers", "last_attempt", "lease_deadline", "lease_duration", "lease_token", "no_reserve", "payload", "priority", "queue", "set", "snoozes", "task_id", "time_limit", "traceparent", "tracestate", "webhook_id"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -319,6 +319,7 @@ class LeasedTask(_message.Message):
     TIME_LIMIT_FIELD_NUMBER: _ClassVar[int]
     TRACEPARENT_FIELD_NUMBER: _ClassVar[int]
     TRACESTATE_FIELD_NUMBER: _ClassVar[int]
+    WEBHOOK_ID_FIELD_NUMBER: _ClassVar[int]
     attempt: int
     checkpoint: bytes
     deferred: bool
@@ -339,7 +340,8 @@ class LeasedTask(_message.Message):
     time_limit: _duration_pb2.Duration
     traceparent: str
     tracestate: str
-    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., attempt: _Optional[int] = ..., lease_token: _Optional[int] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., deferred: bool = ..., snoozes: _Optional[int] = ..., group: _Optional[str] = ..., priority: _Optional[int] = ..., no_reserve: bool = ..., last_attempt: bool = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., checkpoint: _Optional[bytes] = ...) -> None: ...
+    webhook_id: str
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., attempt: _Optional[int] = ..., lease_token: _Optional[int] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., deferred: bool = ..., snoozes: _Optional[int] = ..., group: _Optional[str] = ..., priority: _Optional[int] = ..., no_reserve: bool = ..., last_attempt: bool = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., checkpoint: _Optional[bytes] = ..., webhook_id: _Optional[str] = ...) -> None: ...
 
 class NackRequest(_message.Message):
     __slots__ = ["backoff", "delay", "leases", "not_begun", "queue", "reason", "reject", "snooze", "stack_trace", "whole_group"]
@@ -382,7 +384,7 @@ class NackResult(_message.Message):
     def __init__(self, task_id: _Optional[str] = ..., status: _Optional[_Union[AckStatus, str]] = ..., dead: bool = ...) -> None: ...
 
 class NewTask(_message.Message):
-    __slots__ = ["delay", "deliver_at", "group", "headers", "max_delay", "payload", "priority", "queue", "replace_key", "set", "task_id", "time_limit", "traceparent", "tracestate", "ttl"]
+    __slots__ = ["delay", "deliver_at", "group", "headers", "max_delay", "payload", "priority", "queue", "replace_key", "request_id", "set", "task_id", "time_limit", "traceparent", "tracestate", "ttl", "webhook_id"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -399,12 +401,14 @@ class NewTask(_message.Message):
     PRIORITY_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     REPLACE_KEY_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     SET_FIELD_NUMBER: _ClassVar[int]
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
     TIME_LIMIT_FIELD_NUMBER: _ClassVar[int]
     TRACEPARENT_FIELD_NUMBER: _ClassVar[int]
     TRACESTATE_FIELD_NUMBER: _ClassVar[int]
     TTL_FIELD_NUMBER: _ClassVar[int]
+    WEBHOOK_ID_FIELD_NUMBER: _ClassVar[int]
     delay: _duration_pb2.Duration
     deliver_at: _timestamp_pb2.Timestamp
     group: str
@@ -414,13 +418,15 @@ class NewTask(_message.Message):
     priority: int
     queue: str
     replace_key: str
+    request_id: str
     set: str
     task_id: str
     time_limit: _duration_pb2.Duration
     traceparent: str
     tracestate: str
     ttl: _duration_pb2.Duration
-    def __init__(self, task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., deliver_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., priority: _Optional[int] = ..., ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., group: _Optional[str] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., replace_key: _Optional[str] = ..., max_delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., queue: _Optional[str] = ...) -> None: ...
+    webhook_id: str
+    def __init__(self, task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., deliver_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., priority: _Optional[int] = ..., ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., group: _Optional[str] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., replace_key: _Optional[str] = ..., max_delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., queue: _Optional[str] = ..., request_id: _Optional[str] = ..., webhook_id: _Optional[str] = ...) -> None: ...
 
 class Progress(_message.Message):
     __slots__ = ["done", "note", "total"]

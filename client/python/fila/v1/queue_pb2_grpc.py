@@ -87,7 +87,7 @@ class QueueServiceServicer(object):
         """Adds a task to a queue, and creates the queue if necessary. Returns once a majority of the nodes has the task on
         disk. A repeat with the same task_id returns the same receipt with duplicate = true, until the task has finished
         and its queue's dedup window (10 minutes by default) is over. A repeat with another payload or other headers gets
-        ALREADY_EXISTS (TASK_ID_CONFLICT).
+        ALREADY_EXISTS (TASK_ID_CONFLICT). For the id of a cancelled task or a dead letter, see NewTask.request_id.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -144,7 +144,9 @@ class QueueServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def Ack(self, request, context):
-        """Finishes tasks that are done. Returns one status per lease, in order.
+        """Finishes tasks that are done. Returns one status per lease, in order. An ack also counts after its lease has expired
+        or was nacked, even for a dead letter, until the task is leased again, redriven or cancelled. It does not count
+        after a time limit or a release.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -171,7 +173,7 @@ class QueueServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def Nack(self, request, context):
-        """Returns tasks to the queue, now or after a delay. Returns one status per lease, in order. If this was the last
+        """Returns tasks to the queue, by default after its backoff. Returns one status per lease, in order. If this was the last
         attempt that the queue allows (max_attempts, 20 by default), the task becomes a dead letter instead: it is kept,
         but not delivered until AdminService.RedriveTasks returns it to the queue. The same happens when the lease of the
         last attempt expires, unless another task may have killed its worker (docs/guide/retries.md).

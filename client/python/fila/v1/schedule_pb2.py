@@ -17,19 +17,19 @@ from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x16\x66ila/v1/schedule.proto\x12\x07\x66ila.v1\x1a\x13\x66ila/v1/admin.proto\x1a\x13\x66ila/v1/queue.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe7\x01\n\x08Schedule\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0e\n\x04\x63ron\x18\x02 \x01(\tH\x00\x12*\n\x05\x65very\x18\x03 \x01(\x0b\x32\x19.google.protobuf.DurationH\x00\x12\x11\n\ttime_zone\x18\x04 \x01(\t\x12\r\n\x05queue\x18\x05 \x01(\t\x12\x1e\n\x04task\x18\x06 \x01(\x0b\x32\x10.fila.v1.NewTask\x12$\n\x06missed\x18\x07 \x01(\x0e\x32\x14.fila.v1.MissedTicks\x12!\n\x07overlap\x18\x08 \x01(\x0e\x32\x10.fila.v1.OverlapB\x06\n\x04when\"M\n\x15\x43reateScheduleRequest\x12#\n\x08schedule\x18\x01 \x01(\x0b\x32\x11.fila.v1.Schedule\x12\x0f\n\x07replace\x18\x02 \x01(\x08\"}\n\x16\x43reateScheduleResponse\x12-\n\tnext_time\x18\x01 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\r\n\x05index\x18\x02 \x01(\x04\x12%\n\x07warning\x18\x03 \x01(\x0b\x32\x14.fila.v1.TaskWarning\"l\n\x14ListSchedulesRequest\x12\x11\n\tpage_size\x18\x01 \x01(\r\x12\x12\n\npage_token\x18\x02 \x01(\t\x12-\n\x0b\x63onsistency\x18\x03 \x01(\x0e\x32\x18.fila.v1.ReadConsistency\"T\n\x0bScheduleRun\x12\x0f\n\x07task_id\x18\x01 \x01(\t\x12$\n\x07outcome\x18\x02 \x01(\x0e\x32\x13.fila.v1.RunOutcome\x12\x0e\n\x06reason\x18\x03 \x01(\t\"\xfc\x01\n\x0eListedSchedule\x12#\n\x08schedule\x18\x01 \x01(\x0b\x32\x11.fila.v1.Schedule\x12\x0e\n\x06paused\x18\x02 \x01(\x08\x12-\n\tnext_time\x18\x03 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12-\n\tlast_time\x18\x04 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\r\n\x05tasks\x18\x05 \x01(\x04\x12\x0f\n\x07problem\x18\x06 \x01(\t\x12\x0f\n\x07skipped\x18\x07 \x01(\x04\x12&\n\x08last_run\x18\x08 \x01(\x0b\x32\x14.fila.v1.ScheduleRun\"k\n\x15ListSchedulesResponse\x12*\n\tschedules\x18\x01 \x03(\x0b\x32\x17.fila.v1.ListedSchedule\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\r\n\x05index\x18\x03 \x01(\x04\"$\n\x14PauseScheduleRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"&\n\x15PauseScheduleResponse\x12\r\n\x05index\x18\x01 \x01(\x04\"%\n\x15ResumeScheduleRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"V\n\x16ResumeScheduleResponse\x12-\n\tnext_time\x18\x01 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\r\n\x05index\x18\x02 \x01(\x04\"3\n\x12RunScheduleRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0f\n\x07task_id\x18\x02 \x01(\t\"8\n\x13RunScheduleResponse\x12!\n\x07receipt\x18\x01 \x01(\x0b\x32\x10.fila.v1.Receipt\"%\n\x15\x44\x65leteScheduleRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"\'\n\x16\x44\x65leteScheduleResponse\x12\r\n\x05index\x18\x01 \x01(\x04*q\n\x0bMissedTicks\x12\x1c\n\x18MISSED_TICKS_UNSPECIFIED\x10\x00\x12\x15\n\x11MISSED_TICKS_SKIP\x10\x01\x12\x17\n\x13MISSED_TICKS_LATEST\x10\x02\x12\x14\n\x10MISSED_TICKS_ALL\x10\x03*G\n\x07Overlap\x12\x17\n\x13OVERLAP_UNSPECIFIED\x10\x00\x12\x11\n\rOVERLAP_ALLOW\x10\x01\x12\x10\n\x0cOVERLAP_SKIP\x10\x02*\xbc\x01\n\nRunOutcome\x12\x1b\n\x17RUN_OUTCOME_UNSPECIFIED\x10\x00\x12\x17\n\x13RUN_OUTCOME_WAITING\x10\x01\x12\x17\n\x13RUN_OUTCOME_RUNNING\x10\x02\x12\x18\n\x14RUN_OUTCOME_RETRYING\x10\x03\x12\x14\n\x10RUN_OUTCOME_DONE\x10\x04\x12\x14\n\x10RUN_OUTCOME_DEAD\x10\x05\x12\x19\n\x15RUN_OUTCOME_CANCELLED\x10\x06\x32\xf4\x03\n\x0fScheduleService\x12Q\n\x0e\x43reateSchedule\x12\x1e.fila.v1.CreateScheduleRequest\x1a\x1f.fila.v1.CreateScheduleResponse\x12N\n\rListSchedules\x12\x1d.fila.v1.ListSchedulesRequest\x1a\x1e.fila.v1.ListSchedulesResponse\x12N\n\rPauseSchedule\x12\x1d.fila.v1.PauseScheduleRequest\x1a\x1e.fila.v1.PauseScheduleResponse\x12Q\n\x0eResumeSchedule\x12\x1e.fila.v1.ResumeScheduleRequest\x1a\x1f.fila.v1.ResumeScheduleResponse\x12H\n\x0bRunSchedule\x12\x1b.fila.v1.RunScheduleRequest\x1a\x1c.fila.v1.RunScheduleResponse\x12Q\n\x0e\x44\x65leteSchedule\x12\x1e.fila.v1.DeleteScheduleRequest\x1a\x1f.fila.v1.DeleteScheduleResponseb\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x16\x66ila/v1/schedule.proto\x12\x07\x66ila.v1\x1a\x13\x66ila/v1/admin.proto\x1a\x13\x66ila/v1/queue.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe7\x01\n\x08Schedule\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0e\n\x04\x63ron\x18\x02 \x01(\tH\x00\x12*\n\x05\x65very\x18\x03 \x01(\x0b\x32\x19.google.protobuf.DurationH\x00\x12\x11\n\ttime_zone\x18\x04 \x01(\t\x12\r\n\x05queue\x18\x05 \x01(\t\x12\x1e\n\x04task\x18\x06 \x01(\x0b\x32\x10.fila.v1.NewTask\x12$\n\x06missed\x18\x07 \x01(\x0e\x32\x14.fila.v1.MissedTicks\x12!\n\x07overlap\x18\x08 \x01(\x0e\x32\x10.fila.v1.OverlapB\x06\n\x04when\"M\n\x15\x43reateScheduleRequest\x12#\n\x08schedule\x18\x01 \x01(\x0b\x32\x11.fila.v1.Schedule\x12\x0f\n\x07replace\x18\x02 \x01(\x08\"}\n\x16\x43reateScheduleResponse\x12-\n\tnext_time\x18\x01 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\r\n\x05index\x18\x02 \x01(\x04\x12%\n\x07warning\x18\x03 \x01(\x0b\x32\x14.fila.v1.TaskWarning\"l\n\x14ListSchedulesRequest\x12\x11\n\tpage_size\x18\x01 \x01(\r\x12\x12\n\npage_token\x18\x02 \x01(\t\x12-\n\x0b\x63onsistency\x18\x03 \x01(\x0e\x32\x18.fila.v1.ReadConsistency\"T\n\x0bScheduleRun\x12\x0f\n\x07task_id\x18\x01 \x01(\t\x12$\n\x07outcome\x18\x02 \x01(\x0e\x32\x13.fila.v1.RunOutcome\x12\x0e\n\x06reason\x18\x03 \x01(\t\"\xfc\x01\n\x0eListedSchedule\x12#\n\x08schedule\x18\x01 \x01(\x0b\x32\x11.fila.v1.Schedule\x12\x0e\n\x06paused\x18\x02 \x01(\x08\x12-\n\tnext_time\x18\x03 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12-\n\tlast_time\x18\x04 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\r\n\x05tasks\x18\x05 \x01(\x04\x12\x0f\n\x07problem\x18\x06 \x01(\t\x12\x0f\n\x07skipped\x18\x07 \x01(\x04\x12&\n\x08last_run\x18\x08 \x01(\x0b\x32\x14.fila.v1.ScheduleRun\"k\n\x15ListSchedulesResponse\x12*\n\tschedules\x18\x01 \x03(\x0b\x32\x17.fila.v1.ListedSchedule\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\r\n\x05index\x18\x03 \x01(\x04\"$\n\x14PauseScheduleRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"&\n\x15PauseScheduleResponse\x12\r\n\x05index\x18\x01 \x01(\x04\"%\n\x15ResumeScheduleRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"V\n\x16ResumeScheduleResponse\x12-\n\tnext_time\x18\x01 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\r\n\x05index\x18\x02 \x01(\x04\"G\n\x12RunScheduleRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0f\n\x07task_id\x18\x02 \x01(\t\x12\x12\n\nrequest_id\x18\x03 \x01(\t\"8\n\x13RunScheduleResponse\x12!\n\x07receipt\x18\x01 \x01(\x0b\x32\x10.fila.v1.Receipt\"%\n\x15\x44\x65leteScheduleRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"\'\n\x16\x44\x65leteScheduleResponse\x12\r\n\x05index\x18\x01 \x01(\x04*q\n\x0bMissedTicks\x12\x1c\n\x18MISSED_TICKS_UNSPECIFIED\x10\x00\x12\x15\n\x11MISSED_TICKS_SKIP\x10\x01\x12\x17\n\x13MISSED_TICKS_LATEST\x10\x02\x12\x14\n\x10MISSED_TICKS_ALL\x10\x03*G\n\x07Overlap\x12\x17\n\x13OVERLAP_UNSPECIFIED\x10\x00\x12\x11\n\rOVERLAP_ALLOW\x10\x01\x12\x10\n\x0cOVERLAP_SKIP\x10\x02*\xbc\x01\n\nRunOutcome\x12\x1b\n\x17RUN_OUTCOME_UNSPECIFIED\x10\x00\x12\x17\n\x13RUN_OUTCOME_WAITING\x10\x01\x12\x17\n\x13RUN_OUTCOME_RUNNING\x10\x02\x12\x18\n\x14RUN_OUTCOME_RETRYING\x10\x03\x12\x14\n\x10RUN_OUTCOME_DONE\x10\x04\x12\x14\n\x10RUN_OUTCOME_DEAD\x10\x05\x12\x19\n\x15RUN_OUTCOME_CANCELLED\x10\x06\x32\xf4\x03\n\x0fScheduleService\x12Q\n\x0e\x43reateSchedule\x12\x1e.fila.v1.CreateScheduleRequest\x1a\x1f.fila.v1.CreateScheduleResponse\x12N\n\rListSchedules\x12\x1d.fila.v1.ListSchedulesRequest\x1a\x1e.fila.v1.ListSchedulesResponse\x12N\n\rPauseSchedule\x12\x1d.fila.v1.PauseScheduleRequest\x1a\x1e.fila.v1.PauseScheduleResponse\x12Q\n\x0eResumeSchedule\x12\x1e.fila.v1.ResumeScheduleRequest\x1a\x1f.fila.v1.ResumeScheduleResponse\x12H\n\x0bRunSchedule\x12\x1b.fila.v1.RunScheduleRequest\x1a\x1c.fila.v1.RunScheduleResponse\x12Q\n\x0e\x44\x65leteSchedule\x12\x1e.fila.v1.DeleteScheduleRequest\x1a\x1f.fila.v1.DeleteScheduleResponseb\x06proto3')
 
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, globals())
 _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'fila.v1.schedule_pb2', globals())
 if _descriptor._USE_C_DESCRIPTORS == False:
 
   DESCRIPTOR._options = None
-  _MISSEDTICKS._serialized_start=1538
-  _MISSEDTICKS._serialized_end=1651
-  _OVERLAP._serialized_start=1653
-  _OVERLAP._serialized_end=1724
-  _RUNOUTCOME._serialized_start=1727
-  _RUNOUTCOME._serialized_end=1915
+  _MISSEDTICKS._serialized_start=1558
+  _MISSEDTICKS._serialized_end=1671
+  _OVERLAP._serialized_start=1673
+  _OVERLAP._serialized_end=1744
+  _RUNOUTCOME._serialized_start=1747
+  _RUNOUTCOME._serialized_end=1935
   _SCHEDULE._serialized_start=143
   _SCHEDULE._serialized_end=374
   _CREATESCHEDULEREQUEST._serialized_start=376
@@ -53,13 +53,13 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _RESUMESCHEDULERESPONSE._serialized_start=1259
   _RESUMESCHEDULERESPONSE._serialized_end=1345
   _RUNSCHEDULEREQUEST._serialized_start=1347
-  _RUNSCHEDULEREQUEST._serialized_end=1398
-  _RUNSCHEDULERESPONSE._serialized_start=1400
-  _RUNSCHEDULERESPONSE._serialized_end=1456
-  _DELETESCHEDULEREQUEST._serialized_start=1458
-  _DELETESCHEDULEREQUEST._serialized_end=1495
-  _DELETESCHEDULERESPONSE._serialized_start=1497
-  _DELETESCHEDULERESPONSE._serialized_end=1536
-  _SCHEDULESERVICE._serialized_start=1918
-  _SCHEDULESERVICE._serialized_end=2418
+  _RUNSCHEDULEREQUEST._serialized_end=1418
+  _RUNSCHEDULERESPONSE._serialized_start=1420
+  _RUNSCHEDULERESPONSE._serialized_end=1476
+  _DELETESCHEDULEREQUEST._serialized_start=1478
+  _DELETESCHEDULEREQUEST._serialized_end=1515
+  _DELETESCHEDULERESPONSE._serialized_start=1517
+  _DELETESCHEDULERESPONSE._serialized_end=1556
+  _SCHEDULESERVICE._serialized_start=1938
+  _SCHEDULESERVICE._serialized_end=2438
 # @@protoc_insertion_point(module_scope)

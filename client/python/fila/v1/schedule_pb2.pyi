@@ -121,12 +121,14 @@ class ResumeScheduleResponse(_message.Message):
     def __init__(self, next_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., index: _Optional[int] = ...) -> None: ...
 
 class RunScheduleRequest(_message.Message):
-    __slots__ = ["name", "task_id"]
+    __slots__ = ["name", "request_id", "task_id"]
     NAME_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
     name: str
+    request_id: str
     task_id: str
-    def __init__(self, name: _Optional[str] = ..., task_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., task_id: _Optional[str] = ..., request_id: _Optional[str] = ...) -> None: ...
 
 class RunScheduleResponse(_message.Message):
     __slots__ = ["receipt"]
