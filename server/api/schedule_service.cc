@@ -144,18 +144,19 @@ grpc::Status DeleteSchedule(const SchedulePage& found, const NoPlan&, storage::v
   return grpc::Status::OK;
 }
 
-grpc::Status RunSchedule(const SchedulePage& found, const std::string& task_id, storage::v1::Command* command) {
+grpc::Status RunSchedule(const SchedulePage& found, const RunPlan& plan, storage::v1::Command* command) {
   const ScheduleState& schedule = found.schedules(0);
   *command->mutable_enqueue() = schedule.schedule().enqueue();
-  command->mutable_enqueue()->mutable_tasks(0)->set_task_id(task_id);
+  command->mutable_enqueue()->mutable_tasks(0)->set_task_id(plan.task_id);
+  command->mutable_enqueue()->mutable_tasks(0)->set_request(plan.request);
   command->mutable_enqueue()->set_call(static_cast<uint32_t>(RandomNumber()));
   if (schedule.schedule().skip_overlap()) command->mutable_enqueue()->set_run_of(schedule.name());
   return grpc::Status::OK;
 }
 
-grpc::Status AnswerRun(const v1::RunScheduleRequest&, const std::string& task_id,
-                       const storage::v1::CommandResult& result, v1::RunScheduleResponse* response) {
-  const std::optional<Error> error = FillReceipt(result.enqueue(), task_id, response->mutable_receipt());
+grpc::Status AnswerRun(const v1::RunScheduleRequest&, const RunPlan& plan, const storage::v1::CommandResult& result,
+                       v1::RunScheduleResponse* response) {
+  const std::optional<Error> error = FillReceipt(result.enqueue(), plan.task_id, response->mutable_receipt());
   return error ? ToGrpcStatus(*error) : grpc::Status::OK;
 }
 

@@ -19,7 +19,11 @@ struct Feature {
 };
 
 // The level of this build. The first new feature after a release raises it.
-inline constexpr uint32_t kFeatureLevel = 5;
+inline constexpr uint32_t kFeatureLevel = 6;
+
+inline constexpr Feature kWebhookIds = {.level = 6, .name = "Webhook ids", .since = "0.7.0", .apply_version = 10};
+inline constexpr Feature kReusedIds = {
+    .level = 6, .name = "New tasks with the ids of cancelled or dead ones", .since = "0.7.0", .apply_version = 10};
 
 // The member with the lowest level, as last reported.
 struct OldestMember {

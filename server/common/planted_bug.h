@@ -63,6 +63,8 @@ enum class PlantedBug : uint8_t {
   kSnoozeKeepsSuspect,         // in the task state: a suspect stays one when it is snoozed
   kRefundForgotten,            // in the task state: a delivery that was not begun uses its group's rate
   kOldPayloadRunsLast,         // in the task state: a task is delivered again after a newer one with its key
+  kKeyOverlaps,                // in the task state: two tasks with one key are leased at a time
+  kRetryRevives,               // in the task state: the retry of an earlier call brings a cancelled task back
   kParentAbandoned,            // in the task state: a set is abandoned while a set inside it is unfinished
   kConfigCountsAtOnce,         // a CONFIG makes voters before it is committed
   kNomineeKeepsQuorum,         // a nominee takes the size of its quorum from its own log, whatever it learns

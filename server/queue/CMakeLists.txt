@@ -1,6 +1,6 @@
 fila_layer(NAME fila_queue
   SOURCES
-    machine/clock_book.cc machine/retry_review.cc
+    machine/clock_book.cc machine/id_judge.cc machine/retry_review.cc
     machine/debouncer.cc machine/enqueuer.cc machine/expiry_review.cc machine/group_gates.cc machine/history.cc
     machine/key_index.cc machine/lanes.cc machine/lease_book.cc machine/queue_book.cc machine/ready_hints.cc
     machine/ready_index.cc machine/repeats.cc machine/restorer.cc machine/revoker.cc machine/schedules.cc
@@ -8,7 +8,7 @@ fila_layer(NAME fila_queue
     machine/task_due.cc machine/task_lease.cc machine/task_machine.cc machine/task_picker.cc
     machine/task_picker_suspects.cc machine/task_picker_turns.cc machine/task_set.cc machine/task_states.cc
     machine/task_room.cc machine/task_update.cc
-    rows/attempts.cc rows/kept_row.cc rows/queue_rows.cc rows/revocation_rows.cc
+    rows/attempts.cc rows/kept_row.cc rows/queue_rows.cc rows/revocation_rows.cc rows/task_tail.cc
     rows/enqueue_parser.cc rows/group_row.cc rows/ledger.cc rows/lookup.cc rows/queue_cache.cc rows/row_bytes.cc
     rows/row_keys.cc rows/rows.cc rows/row_kinds.cc rows/table_rules.cc rows/token_bucket.cc
     rules/delivery_rules.cc rules/holdings.cc rules/lane_heads.cc rules/lane_index.cc rules/lease_deadlines.cc

@@ -41,7 +41,10 @@ namespace fila::queue {
 //    to the wall clock is recorded, and cluster time can catch up;
 //    a low disk limits what workers, schedules and purges add; retries are counted and have an index; tasks have
 //    checkpoints; a refusal says if the task is larger than its whole queue can be.
-inline constexpr uint32_t kApplyVersion = 9;
+// 10: a new call can use the id of a cancelled task or a dead letter again; a late ack counts; a queue's ttl counts from
+//    the first due time; one task of a key is leased at a time, and a newer one replaces its dead letter; a batch can
+//    spare leases; tasks have a webhook id.
+inline constexpr uint32_t kApplyVersion = 10;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
 inline constexpr uint32_t kApplyVersionOfReusedLanes = 4;
@@ -105,6 +108,13 @@ inline constexpr uint32_t kApplyVersionOfAcceptedOutsiders = 9;
 inline constexpr uint32_t kApplyVersionOfOversizedTasks = 9;
 inline constexpr uint32_t kApplyVersionOfClockChanges = 9;
 inline constexpr uint32_t kApplyVersionOfCheckpoints = 9;
+inline constexpr uint32_t kApplyVersionOfReusedIds = 10;
+inline constexpr uint32_t kApplyVersionOfLateAcks = 10;
+inline constexpr uint32_t kApplyVersionOfTtlFromDue = 10;
+inline constexpr uint32_t kApplyVersionOfHeldKeys = 10;
+inline constexpr uint32_t kApplyVersionOfOutrunDead = 10;
+inline constexpr uint32_t kApplyVersionOfSparedLeases = 10;
+inline constexpr uint32_t kApplyVersionOfWebhookIds = 10;
 // No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.
 inline constexpr uint32_t kApplyVersionKept = 5;
 constexpr uint8_t FormatOfKeptVersion(uint32_t version) { return static_cast<uint8_t>(version + 1); }

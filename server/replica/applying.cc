@@ -67,6 +67,7 @@ void Replica::Impl::On(Applied& event) {
   kept_version_ = event.kept_version;
   to_apply_.OnApplied(applied_.index, now_.monotonic);
   next_due_us_ = EntryNeededAtUs(event, kRelaxedIntervalsToForget * options_.relaxed_interval);
+  if (Leading()) leadership()->stalls.OnApplied(applied_.index, time_.NowUs());
   // Rule 17: the next entry's time finishes the catch-up.
   if (event.hints.catch_up_us != 0 && Leading()) {
     time_.CatchUp(event.hints.catch_up_us);

@@ -20,6 +20,7 @@
 #include "server/replica/onlookers.h"
 #include "server/replica/prepare_timer.h"
 #include "server/replica/replica.h"
+#include "server/replica/stall_watch.h"
 
 namespace fila::replica {
 
@@ -143,6 +144,7 @@ struct Leadership {
   bool put_off_traced = false;
   bool owes_entry = false;                        // to part its log from a rival's (rule 21)
   absl::Time proposed_at = absl::InfinitePast();  // of its last entry
+  StallWatch stalls = {};
 };
 
 using Role = std::variant<Follower, Nomination, Candidacy, Leadership>;

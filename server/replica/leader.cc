@@ -73,6 +73,8 @@ void Replica::Impl::SendBarrier(int64_t cluster_time_us) {
   // If the error of this node's estimate is unknown, heartbeat_timeout is the limit.
   const absl::Duration error = std::min(inherited_error, options_.heartbeat_timeout);
   barrier.set_lease_floor_us(time_.NowUs() + absl::ToInt64Microseconds(error));
+  // The last leader may still have to release the leases of these entries.
+  if (applied_.index < log_.last_index()) leadership()->stalls.OnProposed(log_.last_index(), LastStamp());
   leadership()->barrier = Propose(EntryKind::kBarrier, barrier.SerializeAsString()).index;
 }
 
@@ -88,6 +90,7 @@ LogPosition Replica::Impl::Propose(EntryKind kind, std::string body) {
   MarkIfResized(entry);
   leadership()->proposed_at = now_.monotonic;
   leadership()->owes_entry = false;
+  leadership()->stalls.OnProposed(entry.header.index, stamp);
   log_.Append(entry);
   WriteToJournal(AppendEntry{.entry = std::move(entry), .commit = commit_});
   return {.index = log_.last_index(), .hash = log_.last_hash()};
@@ -104,6 +107,7 @@ std::string Replica::Impl::StartBatch() const {
   batch.set_rows_max(options_.limits.batch_rows);
   if (space_.low) batch.set_disk(space_.critical ? storage::v1::DISK_LEVEL_CRITICAL : storage::v1::DISK_LEVEL_LOW);
   batch.set_disk(std::max(batch.disk(), LevelOfMajority()));
+  batch.set_expire_before_us(leadership()->stalls.ExpireBeforeUs(time_.NowUs()));
   return batch.SerializeAsString();
 }
 

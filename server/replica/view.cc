@@ -91,7 +91,8 @@ Standing Replica::Impl::standing() const {
           .applied = applied_.index,
           .committed_at = committed_at_,
           .set_aside = guard_.set_aside(),
-          .old_rules = old_rules};
+          .old_rules = old_rules,
+          .spares_leases = kept_version_ >= queue::kApplyVersionOfSparedLeases};
 }
 
 v1::GetClusterStatusResponse Replica::Impl::ClusterStatus(const Now& now) const {

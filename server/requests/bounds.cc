@@ -71,6 +71,10 @@ Refusal CheckName(std::string_view text, size_t bytes_max, std::string_view fiel
                   absl::StrCat("must have at most ", bytes_max, " bytes and no control characters"));
 }
 
+Refusal CheckRequestId(std::string_view request_id, std::string_view field) {
+  return CheckName(request_id, kRequestIdBytesMax, field, "REQUEST_ID_INVALID");
+}
+
 Refusal Require(const Feature& feature, const ApiSettings& settings) {
   const OldestMember oldest = settings.oldest_member();
   if (oldest.level < feature.level) return MemberTooOld(feature, oldest.node);

@@ -39,6 +39,9 @@ Refusal CheckScopeName(const std::string& name);
 bool IsTaskId(std::string_view task_id);
 Error BadTaskId(std::string field);
 
+// An empty one is allowed.
+Refusal CheckRequestId(std::string_view request_id, std::string_view field = "request_id");
+
 // Checks text that is shown to people, such as a worker's name.
 Refusal CheckName(std::string_view text, size_t bytes_max, std::string_view field, std::string_view reason);
 

@@ -7,14 +7,18 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/uuid.h"
 #include "common/text/trace_context.h"
 #include "fila/storage/v1/command.pb.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/requests/bounds.h"
 
 namespace fila::api {
 namespace {
+
+constexpr size_t kWebhookIdBytesMax = 128;
 
 // A task's position in its request. Used to name its fields in errors.
 struct TaskPlace {
@@ -123,6 +127,30 @@ Refusal CopyReplaceKey(const v1::NewTask& task, TaskPlace place, storage::v1::Ta
   return std::nullopt;
 }
 
+Refusal CopyWebhookId(const v1::NewTask& task, TaskPlace place, const ApiSettings& settings,
+                      storage::v1::TaskToAdd* out) {
+  const std::string& id = task.webhook_id();
+  if (id.empty()) return std::nullopt;
+  const auto is_allowed = [](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || c == '_';
+  };
+  if (id.size() > kWebhookIdBytesMax || !std::ranges::all_of(id, is_allowed)) {
+    return BadField(place.Field("webhook_id"), "WEBHOOK_ID_INVALID",
+                    "must have at most 128 letters, digits, dashes and underscores");
+  }
+  out->set_webhook_id(id);
+  return Require(kWebhookIds, settings);
+}
+
+Refusal CheckTtl(const storage::v1::TaskToAdd& task, TaskPlace place) {
+  const int64_t due_us = task.max_delay_us() > 0 ? std::min(task.delay_us(), task.max_delay_us()) : task.delay_us();
+  if (task.ttl_us() == 0 || task.ttl_us() > due_us) return std::nullopt;
+  return BadField(
+      place.Field("ttl"), "EXPIRES_BEFORE_DUE",
+      "must be longer than the delay: it counts from the enqueue, so the task would expire before it is due");
+}
+
+// Leaves CheckTtl to its callers.
 Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& settings, absl::Time now,
                  storage::v1::TaskToAdd* out) {
   if (!task.queue().empty() && !place.names_queue) {
@@ -148,6 +176,9 @@ Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& se
   }
   if (Refusal refusal = CopyReplaceKey(task, place, out)) return refusal;
   if (Refusal refusal = CopyTrace(task, place, out)) return refusal;
+  if (Refusal refusal = CopyWebhookId(task, place, settings, out)) return refusal;
+  if (CheckRequestId(task.request_id())) return CheckRequestId(task.request_id(), place.Field("request_id"));
+  out->set_request(HashOfRequestId(task.request_id()));
   if (task.task_id().empty()) {
     MakeUuid(out->mutable_task_id());
   } else {
@@ -204,6 +235,7 @@ class OneQueue {
 
   Refusal Add(const v1::NewTask& task, int position, const ApiSettings& settings, absl::Time now) {
     Refusal refusal = CopyTask(task, {.position = position}, settings, now, command_->add_tasks());
+    if (!refusal) refusal = CheckTtl(*command_->tasks().rbegin(), {.position = position});
     if (refusal) command_->mutable_tasks()->RemoveLast();
     return refusal;
   }
@@ -230,6 +262,7 @@ class OwnQueues {
       FillCommand(task.queue(), settings, command_->add_parts());
     }
     Refusal refusal = CopyTask(task, place, settings, now, last_part().add_tasks());
+    if (!refusal) refusal = CheckTtl(*last_part().tasks().rbegin(), place);
     if (!refusal && command_->atomic()) refusal = CheckRepeat(task, place);
     if (refusal) new_part ? command_->mutable_parts()->RemoveLast() : last_part().mutable_tasks()->RemoveLast();
     return refusal;
@@ -303,6 +336,10 @@ Refusal PlanTasks(const Request& request, const ApiSettings& settings, absl::Tim
 
 }  // namespace
 
+uint32_t HashOfRequestId(std::string_view request_id) {
+  return request_id.empty() ? 0 : std::max<uint32_t>(Crc32c(request_id), 1);
+}
+
 void FillCommand(const std::string& queue, const ApiSettings& settings, storage::v1::EnqueueCommand* command) {
   command->set_queue(QueueOrDefault(queue));
   command->set_call(static_cast<uint32_t>(RandomNumber()));
@@ -327,6 +364,9 @@ Refusal FillLaterEnqueue(const std::string& queue, const v1::NewTask& task, cons
   if (!IsZero(task.deliver_at())) {
     return BadField("task.deliver_at", "DELIVER_AT_NOT_ALLOWED", "is not possible here; use \"delay\"");
   }
+  if (!task.webhook_id().empty()) {
+    return BadField("task.webhook_id", "WEBHOOK_ID_NOT_ALLOWED", "must be empty: the task gets one when it is added");
+  }
   size_t bytes = task.payload().size();
   for (const auto& [name, value] : task.headers()) bytes += name.size() + value.size();
   if (bytes > kScheduledBytesMax)
@@ -335,14 +375,16 @@ Refusal FillLaterEnqueue(const std::string& queue, const v1::NewTask& task, cons
   FillCommand(queue, settings, command);
   if (Refusal refusal = CopyTask(task, {}, settings, now, command->add_tasks())) return refusal;
   command->mutable_tasks(0)->clear_task_id();
+  command->mutable_tasks(0)->clear_request();
   command->clear_call();
-  return std::nullopt;
+  return CheckTtl(command->tasks(0), {});
 }
 
 Refusal PlanEnqueue(const v1::EnqueueRequest& request, const ApiSettings& settings, absl::Time now, EnqueuePlan* plan) {
   if (Refusal refusal = CheckRequestBytes(request.ByteSizeLong(), settings)) return refusal;
   storage::v1::Command command;
   if (Refusal refusal = FillEnqueue(request, settings, now, command.mutable_enqueue())) return refusal;
+  if (Refusal refusal = CheckTtl(command.enqueue().tasks(0), {})) return refusal;
   plan->command = command.SerializeAsString();
   plan->task_ids.push_back(std::move(*command.mutable_enqueue()->mutable_tasks(0)->mutable_task_id()));
   return std::nullopt;

@@ -46,12 +46,15 @@ struct EnqueuePlan {
 // Whether the caller needs to know the tasks' ids.
 enum class TaskIds { kDrop, kKeep };
 
+// For TaskToAdd.request; 0 only for an empty one. It is stored, so the formula must not change.
+uint32_t HashOfRequestId(std::string_view request_id);
+
 // Sets everything except the tasks. A queue keeps the settings of the command that created it. Otherwise, tasks of one
 // queue could get different limits from nodes with different flags.
 void FillCommand(const std::string& queue, const ApiSettings& settings, storage::v1::EnqueueCommand* command);
 
-// Fills in the command for one task. Does not check the size of the request. `now` is the wall clock, for
-// deliver_at.
+// Fills in the command for one task. Does not check the size of the request, or that the ttl outlasts the delay.
+// `now` is the wall clock, for deliver_at.
 Refusal FillEnqueue(const v1::EnqueueRequest& request, const ApiSettings& settings, absl::Time now,
                     storage::v1::EnqueueCommand* command);
 

@@ -139,6 +139,17 @@ Error TooManyWaiting(size_t limit, std::string_view what) {
   return error;
 }
 
+Error TaskIdEnded(EndedAs state) {
+  const bool dead = state == EndedAs::kDead;
+  return {.code = StatusCode::ALREADY_EXISTS,
+          .reason = "TASK_ID_ENDED",
+          .message = absl::StrCat(
+              "The task with this task_id ", dead ? "is a dead letter" : "was cancelled, purged or dropped",
+              ", and will not run; nothing was added. To run it again, send a new request_id with the "
+              "task, or use a new task_id."),
+          .metadata = {{"state", dead ? "dead" : "cancelled"}}};
+}
+
 Error TaskIdConflict(std::string_view task_id) {
   Error error{.code = StatusCode::ALREADY_EXISTS,
               .reason = "TASK_ID_CONFLICT",

@@ -60,6 +60,9 @@ Error TooManyWaiting(size_t limit, std::string_view what);
 // A task with this id exists, but has another payload or other headers. `task_id` can be empty if the response already
 // has it.
 Error TaskIdConflict(std::string_view task_id);
+// For a call without a request id that names a task which will not run.
+enum class EndedAs { kCancelled, kDead };
+Error TaskIdEnded(EndedAs state);
 
 // Another task of an atomic batch was refused.
 Error BatchAborted();

@@ -348,7 +348,7 @@ Refusal PlanQueueChange(const v1::UpdateGroupRequest& request, const ApiSettings
 
 Refusal PlanQueueChange(const v1::PurgeQueueRequest& request, storage::v1::Command* command) {
   if (Refusal refusal = CheckNamedQueue(request.queue())) return refusal;
-  if (Refusal r = CheckName(request.request_id(), kRequestIdBytesMax, "request_id", "REQUEST_ID_INVALID")) return r;
+  if (Refusal r = CheckRequestId(request.request_id())) return r;
   command->mutable_purge_queue()->set_queue(request.queue());
   command->mutable_purge_queue()->set_request_id(request.request_id().empty() ? MakeUuid() : request.request_id());
   return std::nullopt;

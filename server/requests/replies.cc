@@ -15,13 +15,15 @@ using storage::v1::EnqueueException;
 
 namespace {
 
-// Why a queue or a set takes no new tasks, if that is why a task was refused.
+// Why a task was refused, unless it has another task's id or was in an atomic batch with such a task.
 std::optional<Error> RefusalByQueue(const EnqueueException& exception) {
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED) return QueuePaused();
   if (exception.exceeded_max_bytes() != 0) return TaskLargerThanQueue(exception.exceeded_max_bytes());
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL) return QueueFull();
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN) return SetNotOpen();
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_OUTSIDE_SET) return TaskOutsideSet();
+  if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_ID_CANCELLED) return TaskIdEnded(EndedAs::kCancelled);
+  if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_ID_DEAD) return TaskIdEnded(EndedAs::kDead);
   return std::nullopt;
 }
 
@@ -60,6 +62,10 @@ std::optional<Error> EnqueueAnswers::Next(uint32_t position, v1::Receipt* receip
   static_assert(static_cast<int>(v1::FirstTaskState_MAX) == static_cast<int>(storage::v1::TaskState_MAX),
                 "both enums have the same values");
   receipt->set_first_state(static_cast<v1::FirstTaskState>(exception.first_state()));
+  // Older rules take any call for a repeat, so its task would never run.
+  const bool is_over = exception.first_state() == storage::v1::TASK_STATE_DEAD ||
+                       exception.first_state() == storage::v1::TASK_STATE_CANCELLED;
+  if (is_over && !exception.needs_no_run()) return VersionUnknown(kReusedIds);
   return std::nullopt;
 }
 
@@ -92,12 +98,10 @@ std::optional<Error> AtomicFailure(const EnqueuePlan& plan, const storage::v1::E
 
 std::optional<Error> FillReceipt(const storage::v1::EnqueueOutcome& outcome, std::string task_id,
                                  v1::Receipt* receipt) {
-  if (std::optional<Error> error = EnqueueAnswers(outcome).Next(0, receipt)) {
-    if (error->code == grpc::StatusCode::ALREADY_EXISTS) error->metadata.emplace_back("task_id", task_id);
-    return error;
-  }
+  std::optional<Error> error = EnqueueAnswers(outcome).Next(0, receipt);
+  if (error && error->code == grpc::StatusCode::ALREADY_EXISTS) error->metadata.emplace_back("task_id", task_id);
   receipt->set_task_id(std::move(task_id));
-  return std::nullopt;
+  return error;
 }
 
 std::optional<Error> FillBatch(EnqueuePlan&& plan, const storage::v1::EnqueueOutcome& outcome,
@@ -140,6 +144,7 @@ void FillDequeue(const std::string& queue, storage::v1::LeaseOutcome&& outcome, 
     to->set_snoozes(from.snoozes());
     if (!from.checkpoint().empty()) to->set_checkpoint(std::move(*from.mutable_checkpoint()));
     if (!from.group().empty()) to->set_group(std::move(*from.mutable_group()));
+    if (!from.webhook_id().empty()) to->set_webhook_id(std::move(*from.mutable_webhook_id()));
     to->set_priority(from.priority());
     to->set_no_reserve(from.no_reserve());
     to->set_last_attempt(from.last_attempt());
@@ -198,6 +203,7 @@ void FillTask(const std::string& queue, const storage::v1::TaskDetails& details,
   task->set_snooze_reason(details.snooze_reason());
   task->set_replace_key(details.replace_key());
   task->set_replaced_by(details.replaced_by());
+  task->set_webhook_id(details.webhook_id());
   if (details.has_progress()) FillProgress(details.progress(), task->mutable_progress());
   const bool ended =
       details.state() == storage::v1::TASK_STATE_ENDED || details.state() == storage::v1::TASK_STATE_CANCELLED;

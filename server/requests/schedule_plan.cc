@@ -113,9 +113,11 @@ Refusal PlanListSchedules(const v1::ListSchedulesRequest& request, const ApiSett
   return std::nullopt;
 }
 
-Refusal PlanRunSchedule(const v1::RunScheduleRequest& request, const ApiSettings&, std::string* task_id) {
+Refusal PlanRunSchedule(const v1::RunScheduleRequest& request, const ApiSettings&, RunPlan* plan) {
   if (!request.task_id().empty() && !IsTaskId(request.task_id())) return BadTaskId("task_id");
-  *task_id = request.task_id().empty() ? MakeUuid() : request.task_id();
+  if (Refusal refusal = CheckRequestId(request.request_id())) return refusal;
+  plan->task_id = request.task_id().empty() ? MakeUuid() : request.task_id();
+  plan->request = HashOfRequestId(request.request_id());
   return CheckScheduleName(request.name(), "name");
 }
 

@@ -19,9 +19,14 @@ inline constexpr absl::Duration kTickLate = absl::Minutes(1);
 Refusal PlanSchedule(const v1::CreateScheduleRequest& request, const ApiSettings& settings, absl::Time now,
                      storage::v1::ChangeScheduleCommand* command);
 
+struct RunPlan {
+  std::string task_id;
+  uint32_t request = 0;  // as in storage::v1::TaskToAdd
+};
+
 // These fill in the default if the request has no value.
 Refusal PlanListSchedules(const v1::ListSchedulesRequest& request, const ApiSettings& settings, int* page_size);
-Refusal PlanRunSchedule(const v1::RunScheduleRequest& request, const ApiSettings& settings, std::string* task_id);
+Refusal PlanRunSchedule(const v1::RunScheduleRequest& request, const ApiSettings& settings, RunPlan* plan);
 
 void FillSchedule(const storage::v1::ScheduleState& from, v1::ListedSchedule* to);
 

@@ -151,7 +151,8 @@ Refusal FillUpdate(const v1::NackRequest& request, const ApiSettings& settings, 
     return BadField("reject", "REJECT_WITH_DELAY_OR_NOT_BEGUN", "can't be used with delay");
   }
   made->mutable_nack()->set_delay_us(*delay_us);
-  made->mutable_nack()->set_backoff(request.backoff());
+  made->mutable_nack()->set_backoff(request.backoff() ||
+                                    !(request.has_delay() || request.reject() || request.snooze()));
   made->mutable_nack()->set_reject(request.reject());
   made->mutable_nack()->set_reason(std::string(CutText(request.reason(), kReasonBytesMax)));
   if (!request.snooze()) made->mutable_nack()->set_stack_trace(CutMiddle(request.stack_trace(), kStackTraceBytesMax));
@@ -203,7 +204,7 @@ Refusal PlanDequeue(const v1::DequeueRequest& request, const ApiSettings& settin
   }
   if (Refusal refusal = SetLeaseDuration(request, settings, &plan->lease)) return refusal;
   if (Refusal r = CheckName(request.worker_id(), kWorkerIdBytesMax, "worker_id", "WORKER_ID_INVALID")) return r;
-  if (Refusal r = CheckName(request.request_id(), kRequestIdBytesMax, "request_id", "REQUEST_ID_INVALID")) return r;
+  if (Refusal r = CheckRequestId(request.request_id())) return r;
   plan->wait = *wait;
   plan->lease.set_queue(QueueOrDefault(request.queue()));
   plan->lease.set_max_tasks(std::max<uint32_t>(1, request.max_tasks()));
@@ -280,6 +281,8 @@ Refusal PlanCompletion(const v1::CompleteAndEnqueueRequest& request, const ApiSe
     if (Refusal refusal = FillEnqueue(next, settings, now, enqueue)) return InFollowUp(*std::move(refusal), i);
     storage::v1::TaskToAdd* task = enqueue->mutable_tasks(0);
     if (next.task().task_id().empty()) task->set_task_id(IdAfter(request.lease(), i));
+    // A retry finds the lease over, so whatever adds the task is a new call.
+    task->set_request(next.task().task_id().empty() ? 0 : std::max<uint32_t>(enqueue->call(), 1));
     if (!known.emplace(enqueue->queue(), task->task_id()).second) {
       return InFollowUp(BadField("task.task_id", "TASK_ID_TWICE", "must differ from those of the tasks before it"), i);
     }

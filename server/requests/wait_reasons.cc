@@ -127,6 +127,8 @@ std::pair<v1::WaitKind, std::string> KindAndText(const Waiter& waiter, const Hol
                                        RunCommand(waiter, context) + " retries it now."};
     case Hold::KIND_SNOOZE:
       return {v1::WAIT_KIND_SNOOZE, "A worker has snoozed it. " + RunCommand(waiter, context) + " ends that now."};
+    case Hold::KIND_KEY:
+      return {v1::WAIT_KIND_KEY, "Only one task with its debounce key runs at a time." + holders};
     case Hold::KIND_GROUP_ORDER:
       return {v1::WAIT_KIND_GROUP_ORDER, OrderText(hold, context.ids)};
     case Hold::KIND_FORMER_ORDER:

@@ -13,20 +13,19 @@ std::optional<v1::TaskWarning> WarningOf(storage::v1::WarningKind kind) {
   switch (kind) {
     case storage::v1::WARNING_KIND_EXPIRES_BEFORE_DUE:
       return make("EXPIRES_BEFORE_DUE",
-                  "The task will expire before it is due, because its ttl, or its queue's, includes the delay. Give it "
-                  "a ttl that is longer than its delay.");
+                  "The task will expire before it is due, because its ttl includes the delay. Give it a ttl that is "
+                  "longer than its delay.");
     case storage::v1::WARNING_KIND_ID_OF_CANCELLED_TASK:
       return make("ID_OF_CANCELLED_TASK",
-                  "Nothing was added: this id belongs to a task that was cancelled, replaced or dropped, and will not "
-                  "run. Use a new id.");
+                  "Nothing was added: a newer task has replaced the one with this id, or this is a retry and the task "
+                  "was cancelled after the first try.");
     case storage::v1::WARNING_KIND_ID_OF_DEAD_TASK:
       return make("ID_OF_DEAD_TASK",
-                  "Nothing was added: this id belongs to a dead letter, which will not run. Use a new id; or, unless a "
-                  "set must wait for it, retry it with `fila dlq redrive`.");
+                  "Nothing was added: this is a retry, and the task became a dead letter after the first try.");
     case storage::v1::WARNING_KIND_OPTIONS_IGNORED:
       return make("OPTIONS_IGNORED",
-                  "Nothing was changed: the task with this id keeps its own options, such as its delay, ttl, priority "
-                  "and group. To change them, cancel it, and add it with a new id.");
+                  "The task with this id keeps its own options, such as its priority and group. To change them, cancel "
+                  "it, and add it again.");
     case storage::v1::WARNING_KIND_OUTSIDE_SET:
       return make("ID_OUTSIDE_SET",
                   "The set will not wait for this task: its id belongs to an unfinished task outside the set, so "

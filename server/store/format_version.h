@@ -9,7 +9,7 @@
 namespace fila::store {
 
 // The newest. If you raise it, the suite `releases` fails until a step leads to it (tests/releases/formats.py).
-inline constexpr uint64_t kFormatVersion = 10;
+inline constexpr uint64_t kFormatVersion = 11;
 static_assert(kFormatVersion == queue::FormatOfKeptVersion(queue::kApplyVersion));
 // New and migrated task states have this one, until the state machine writes rows that only a later one has. Every
 // state of this format is also one of each later one, so no step lies between them.

@@ -143,7 +143,9 @@ class TaskStory {
               absl::StrCat(token, " was accepted after token ", lease->token, " had been given"));
     }
     for (const Call* other : updates_) {
-      const bool over = other != &update && EndsLease(*other) && Acted(*other) && other->token == update.token;
+      const bool is_late_ack = update.kind == Kind::kAck && other->kind == Kind::kNack;
+      const bool over =
+          other != &update && EndsLease(*other) && Acted(*other) && other->token == update.token && !is_late_ack;
       Require(!over || other->end >= update.start, "only the current lease token is accepted",
               absl::StrCat(token, " was accepted after its lease had ended"));
     }

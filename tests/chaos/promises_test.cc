@@ -270,13 +270,16 @@ TEST(Promises, AnOldTokenIsNotAccepted) {
   EXPECT_THAT(story.Broken(Drain::kNotDone), ElementsAre("only the current lease token is accepted"));
 }
 
-TEST(Promises, ANackEndsItsLease) {
+TEST(Promises, AfterANackOnlyAnAckCounts) {
   Story story;
   story.Enqueue(1);
   story.Lease(7, 1);
   story.Update(Kind::kNack, 7);
-  story.Update(Kind::kAck, 7);
-  EXPECT_THAT(story.Broken(), ElementsAre("only the current lease token is accepted"));
+  Story acked = story;
+  acked.Update(Kind::kAck, 7);
+  EXPECT_THAT(acked.Broken(), IsEmpty());
+  story.Update(Kind::kExtend, 7);
+  EXPECT_THAT(story.Broken(Drain::kNotDone), ElementsAre("only the current lease token is accepted"));
 }
 
 TEST(Promises, ALiveLeaseIsNotStale) {

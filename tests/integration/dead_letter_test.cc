@@ -28,6 +28,7 @@ uint32_t DequeueAndNack(Api& api) {
   lease->set_task_id(tasks[0].task_id());
   lease->set_lease_token(tasks[0].lease_token());
   request.set_reason("no such file");
+  request.mutable_delay();
   v1::NackResponse response;
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(20));

@@ -23,13 +23,13 @@ COMMON = {"payload": "aGVsbG8=", "headers": {"to": "ana"}, "priority": 3, "ttl":
 # Several, because some fields exclude each other.
 TASKS = [COMMON | {"task_id": "member", "set": "album", "delay": "3600s"},
          COMMON | {"task_id": "debounced", "replace_key": "cart/ü", "delay": "36000s", "max_delay": "7200s"},
-         COMMON | {"task_id": "dated", "deliver_at": (BEGAN + 3 * HOUR).isoformat()}]
+         COMMON | {"task_id": "dated", "deliver_at": (BEGAN + 3 * HOUR).isoformat(), "webhook_id": "msg_1"}]
 
 CHECKPOINT = "AP8="  # a worker saves it
 
 # These are about the first delivery, and a redrive ends them on purpose.
 OVER_AFTER_REDRIVE = {"delay", "deliver_at", "max_delay", "ttl"}
-REFUSED_IN_FOLLOW_UP = {"task_id", "deliver_at"}
+REFUSED_IN_FOLLOW_UP = {"task_id", "deliver_at", "webhook_id"}
 REFUSED_IN_SCHEDULE = REFUSED_IN_FOLLOW_UP | {"set", "traceparent", "tracestate"}
 
 
@@ -96,14 +96,15 @@ class Fields(unittest.TestCase):
         self.nack_all("mail", reject=True)
 
     def assert_redriven(self, queue: str, **request: str) -> None:
-        self.call("queues/mail/tasks:redrive", request)
+        self.call("queues/mail/tasks:redrive", request | {"filter": {}})
         for task in TASKS:
             self.assert_has(queue, task["task_id"],
                             without(task, OVER_AFTER_REDRIVE) | {"state": "TASK_STATE_READY", "checkpoint": CHECKPOINT})
 
     def test_every_field_has_a_value(self) -> None:
+        about_the_call = {"queue", "request_id"}
         self.assertEqual({name for task in TASKS for name, value in task.items() if value},
-                         set(NewTask.DESCRIPTOR.fields_by_name) - {"queue"})  # that one only says where a task goes
+                         set(NewTask.DESCRIPTOR.fields_by_name) - about_the_call)
 
     def test_a_redrive_keeps_them(self) -> None:
         self.make_dead_letters()

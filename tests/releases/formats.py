@@ -16,8 +16,8 @@ NEWEST = {"journal": (JOURNAL, "kFormatVersion"),
           "peer": (HANDSHAKE, "kPeerFormatVersion"),
           "apply": ("server/queue/apply_version.h", "kApplyVersion")}
 # Old and new store formats with no step between them, because every state of the old one is also one of the new one.
-# Formats 6 to 8 only added kinds of rows, and fields that may be missing. Formats 9 and 10 have only new rules.
-SAME_ROWS = {(5, 10), (6, 10), (7, 10), (8, 10), (9, 10)}
+# Formats 6 to 8 and 11 only added kinds of rows, and fields that may be missing. Formats 9 and 10 have only new rules.
+SAME_ROWS = {(5, 11), (6, 11), (7, 11), (8, 11), (9, 11), (10, 11)}
 
 
 def read_sources():

@@ -190,6 +190,29 @@ TEST(Upgrade, TheFeaturesOfTheReleaseWorkInEveryMixEvenIfANodeWasNeverHeard) {
   }
 }
 
+// Node 3 leads, and runs this build. Older rules would confirm these calls, and ignore a part of them.
+TEST(Upgrade, NewUsesOfIdsWaitForTheLastNode) {
+  MixedCluster cluster(LastRelease());
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  v1::EnqueueRequest imported;
+  imported.mutable_task()->set_webhook_id("msg_1");
+  for (const int id : {3, 2, 1}) {
+    cluster.Replace(id, ThisBuild());
+    ASSERT_TRUE(cluster.WaitUntilWhole());
+    ASSERT_TRUE(cluster.MakeLeader(3));
+    const std::string task_id = absl::StrCat("t", id);
+    ASSERT_EQ(cluster.Ask(3, {"enqueue", "--task-id", task_id, "x"}).exit_code, 0);
+    ASSERT_EQ(cluster.Ask(3, {"task", "cancel", task_id}).exit_code, 0);
+    const RunResult again = cluster.Ask(3, {"enqueue", "--task-id", task_id, "x"});
+    EXPECT_EQ(again.exit_code == 0, id == 1) << again.error;
+    EXPECT_EQ(absl::StrContains(again.error, "need version 0.7.0"), id != 1) << again.error;
+    grpc::ClientContext context;
+    v1::EnqueueResponse response;
+    EXPECT_EQ(cluster.api(3).queue().Enqueue(&context, imported, &response).error_code(),
+              id == 1 ? grpc::StatusCode::OK : grpc::StatusCode::FAILED_PRECONDITION);
+  }
+}
+
 // Calls node 2 itself: `fila` and the libraries would go to the leader.
 CallStatus EnqueueWithATimeLimit(MixedCluster* cluster) {
   v1::EnqueueRequest request;

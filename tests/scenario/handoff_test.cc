@@ -76,12 +76,68 @@ TEST(Handoff, ALeaseThatAnOutageHasUsedUpIsReplaced) {
     nack c t1 of a at 3
     c says $4
   )";
-  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 400, "", 2, 300, "ok")), "");
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 400, "", 1, 300, "ok")), "");
   EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 1600, "", 1, 1400, "ok")), "");
   EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 20000, "time 1600", 1, 1400, "ok")), "");
   // Less than half is gone, so the lease stays as it is.
   EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 4000, "", 1, 3500, "stale")), "");
   EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 20000, "time 4000", 1, 3500, "stale")), "");
+}
+
+// The leader stays, because no node has a better disk. Its entries of that time would find the lease expired.
+TEST(Handoff, AStalledDiskGivesNobodyAnOldLeaseAndCostsNoAttempt) {
+  constexpr char kStory[] = R"(
+    limit g attempts 2 at 3
+    dequeue a at $0 wait 4000 lease 1000 request r
+    run 50
+    stall 1 $1
+    stall 2 $1
+    stall 3 $1
+    enqueue b t1 at 3 within 4000
+    run 1100
+    enqueue c t2 at 3 for 60000 within 4000
+    a got t1 attempt 1
+    run 700
+    nack d t1 of a at 3
+    d says ok
+  )";
+  for (const char* mode : {"", "classic"}) {
+    for (const int worker : {1, 3}) EXPECT_EQ(PlayIdle(absl::Substitute(kStory, worker, 1200), mode), "");
+  }
+}
+
+TEST(Handoff, ALoneNodeWithholdsEvenALastAttempt) {
+  EXPECT_EQ(Play(R"(nodes 1
+    start 1
+    leader 1
+    enqueue b t1 at 1
+    b is done
+    limit g attempts 1 at 1
+    g is done
+    stall 1 1500
+    dequeue a at 1 wait 4000 lease 1000
+    a got t1 attempt 1
+    run 800
+    nack c t1 of a at 1
+    c says ok
+  )"),
+            "");
+}
+
+TEST(Handoff, ASlowDiskStillDeliversAndExpiresLeases) {
+  EXPECT_EQ(Play(R"(nodes 1 sync 600
+    start 1
+    run 5000
+    leader 1
+    enqueue b t1 at 1 within 4000
+    b is done
+    dequeue a at 1 wait 4000 lease 1000
+    a got t1 attempt 1
+    run 4000
+    dequeue c at 1 wait 4000 lease 9000
+    c got t1 attempt 2
+  )"),
+            "");
 }
 
 TEST(Handoff, OneOldLeaseRenewsTheWholeDequeueWhereverItsWorkerIs) {

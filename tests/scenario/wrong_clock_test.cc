@@ -58,6 +58,7 @@ TEST(ClusterTime, OfAnIdleClusterContinuesWhereItWasIfTheClocksWereSetBack) {
             "");
 }
 
+// The new leader spares the lease for 2 s. If time had stood still, it would have 3 s left.
 TEST(ClusterTime, DoesNotStandStillForOneClockThatWasSetBack) {
   EXPECT_EQ(PlayThree(LeaseFor(3000) + R"(
     kill 1 2 3
@@ -65,6 +66,7 @@ TEST(ClusterTime, DoesNotStandStillForOneClockThatWasSetBack) {
     run 4000
     start 1 2 3
     leader 3
+    run 2000
     dequeue c at 1 wait 500
     c got t1 attempt 2
   )"),

@@ -13,7 +13,7 @@ add_library(fila_simulator STATIC
   clients.cc disk.cc history.cc log_model.cc nemesis.cc network.cc node.cc profile.cc progress.cc protocol_checks.cc
   queue_oracle.cc queue_oracle_operate.cc queue_oracle_schedule.cc recovery.cc restore.cc run.cc seeds.cc trace.cc workload.cc world.cc
   queue_oracle_attempt.cc queue_oracle_order.cc queue_oracle_redrive.cc queue_oracle_set.cc replay.cc workload_set.cc
-  queue_oracle_temporary.cc hold_check.cc group_model.cc queue_oracle_group.cc queue_oracle_replace.cc workload_control.cc
+  queue_oracle_temporary.cc hold_check.cc group_model.cc queue_oracle_group.cc queue_oracle_id.cc queue_oracle_replace.cc workload_control.cc
   disk_budget.cc mistakes.cc node_disks.cc wrong_node_checks.cc resizer.cc voter_checks.cc queue_oracle_turn.cc site.cc
   narrow_links.cc)
 target_link_libraries(fila_simulator PUBLIC fila_planted_replica fila_journal fila_schedules fila_pacing)

@@ -39,6 +39,7 @@ std::string SerializedEnqueue(const Call& call, const Wish& wish, Micros dedup_w
     added->set_ttl_us(wish.ttl);
     added->set_time_limit_us(wish.time_limit);
     added->set_group(wish.group);
+    added->set_request(wish.request);
     if (task.replace_key.empty()) {
       added->set_set(wish.set);
     } else {
@@ -149,6 +150,7 @@ Ticket Clients::Make(int client, const Wish& wish) {
   call.removes = wish.removes;
   call.not_begun = wish.not_begun;
   call.snooze = wish.snooze;
+  call.request = wish.request;
   call.invoked = world_->now();
   calls_.push_back(call);
   known_before_.push_back(known_);

@@ -43,6 +43,7 @@ struct Wish {
   bool snooze = false;       // nack
   bool whole_group = false;  // nack
   Micros max_delay = 0;      // enqueue
+  uint32_t request = 0;      // enqueue
 };
 
 // The client number of the operator.

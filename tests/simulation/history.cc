@@ -50,6 +50,12 @@ struct Story {
   // A task that moves begins anew under its id, and frees that id in its old queue. Only the oracle can follow that.
   bool may_have_moved = false;
   std::string replace_key;
+
+  // Whether a new call may have brought the task back, after it was cancelled or had died.
+  bool may_be_renewed() const {
+    return std::ranges::any_of(
+        enqueues, [this](const EnqueueSeen& seen) { return seen.call->request != enqueues.front().call->request; });
+  }
 };
 
 template <typename... Words>
@@ -216,12 +222,12 @@ void CheckReceipts(const std::string& task, const Story& story, Micros dedup_win
     if (enqueue.fate == Fate::kFresh || enqueue.fate == Fate::kDuplicate) accepted[enqueue.receipt].push_back(&enqueue);
   }
   for (const auto& [receipt, enqueues] : accepted) {
-    int fresh = 0;
+    std::set<uint32_t> fresh;  // by request; each new call may have redriven the task
     for (const EnqueueSeen* enqueue : enqueues) {
-      if (enqueue->fate == Fate::kFresh) ++fresh;
+      Require(enqueue->fate != Fate::kFresh || fresh.insert(enqueue->call->request).second, kCheck, task,
+              "was enqueued twice");
       Require(enqueue->payload == enqueues.front()->payload, kCheck, task, "was accepted with two payloads");
     }
-    Require(fresh <= 1, kCheck, task, "was enqueued twice");
   }
   if (accepted.empty() || dedup_window < kDedupWindowMax) return;
   Require(accepted.size() == 1, kCheck, task, "has ", accepted.size(), " receipts, the first with index ",
@@ -325,7 +331,8 @@ void CheckReplaced(const std::string& task, const std::map<std::string, Story>& 
     if (other.replace_key != story.replace_key || other.enqueues[0].call->queue != story.enqueues[0].call->queue) {
       return false;
     }
-    const bool may_be_newer = dedup_window < kDedupWindowMax || AcceptedAt(other).value_or(*index) >= *index;
+    const bool may_be_newer =
+        dedup_window < kDedupWindowMax || other.may_be_renewed() || AcceptedAt(other).value_or(*index) >= *index;
     if (&other == &story && dedup_window == kDedupWindowMax) return story.may_be_removed;
     return other.may_have_moved || (may_be_newer && (!other.deliveries.empty() || other.may_be_removed));
   });
@@ -365,13 +372,13 @@ std::string Describe(const Call& call) {
   return absl::StrCat(text, " at node ", ToInt(call.node));
 }
 
-void CheckHistory(const std::vector<Call>& calls, Drain drain, Micros dedup_window) {
+void CheckHistory(const std::vector<Call>& calls, Drain drain, Micros window_of_queues) {
   const bool forgetful = std::any_of(calls.begin(), calls.end(),
                                      [](const Call& call) { return call.removes == Call::Removes::kAllAndTheirIds; });
-  if (forgetful) dedup_window = 0;
   const std::map<std::string, Story> stories = CollectStories(calls);
   for (const auto& [id, story] : stories) {
     if (story.may_have_moved) continue;
+    const Micros dedup_window = forgetful || (story.may_be_removed && story.may_be_renewed()) ? 0 : window_of_queues;
     CheckNothingInvented(id, story, dedup_window);
     CheckReceipts(id, story, dedup_window);
     if (!story.replace_key.empty() && story.deliveries.empty()) {

@@ -62,6 +62,7 @@ struct Call {
   std::string to_queue;    // redrive
   bool not_begun = false;  // nack: the attempt does not count
   bool snooze = false;     // the same
+  uint32_t request = 0;    // enqueue
   // Operate: which tasks it removes, if any.
   enum class Removes : uint8_t { kNothing, kNamed, kAll, kAllAndTheirIds } removes = Removes::kNothing;
   Micros invoked = 0;
@@ -81,7 +82,7 @@ inline constexpr Micros kDedupWindowMax = int64_t{30} * 24 * 3600 * kSecond;
 // Runs checks 1-6 and 9 of the reliability checker for each task id. Throws Violation. If the dedup window is shorter
 // than the run, an id can name several tasks, one after the other, and a late repeat counts as a new call. Then clients
 // can't check everything. QueueOracle, which knows the cluster time of every entry, checks the rest.
-void CheckHistory(const std::vector<Call>& calls, Drain drain, Micros dedup_window);
+void CheckHistory(const std::vector<Call>& calls, Drain drain, Micros window_of_queues);
 
 }  // namespace fila::sim
 

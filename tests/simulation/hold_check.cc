@@ -52,11 +52,13 @@ class HoldProbe {
                        (settings.ordered_groups() || !settings.groups_were_ordered());
     uint64_t delivered = 0;
     const size_t tasks_before = tasks_.size();
+    const auto held_before = CountHeld();
     for (int i = 0; i < kDequeuesMax; ++i) {
       const std::optional<std::string> busy = i % 2 == 0 ? BusyWorker(i / 2) : std::nullopt;
       const bool got = Dequeue(busy.value_or(absl::StrCat("probe-", i)), busy.has_value());
       delivered += got ? 1 : 0;
-      if (tasks_.size() < tasks_before) return;  // a task with a key was outrun, which demand can't foresee
+      // Demand can't foresee that a task with a key is outrun or held.
+      if (tasks_.size() < tasks_before || CountHeld() > held_before) return;
       if (got || busy.has_value()) continue;
       const uint64_t expected = demand.At(header_.cluster_time_us, 0) - demand.leased;
       Require(delivered == expected || !exact, kDemand, "workers get ", delivered, " tasks instead of ", expected);
@@ -72,6 +74,12 @@ class HoldProbe {
   }
   void RequireOf(const TaskDetails& task, bool holds, const char* check, const std::string& what) const {
     if (!holds) Require(false, check, what, ": ", ShortText(task));
+  }
+
+  ptrdiff_t CountHeld() const {
+    return std::ranges::count_if(tasks_, [](const auto& known) {
+      return std::ranges::count(known.second.holds(), Hold::KIND_KEY, &Hold::kind) > 0;
+    });
   }
 
   void Look() {
@@ -133,7 +141,12 @@ class HoldProbe {
     for (const auto& [id, task] : tasks_) {
       RequireOf(task, hinted || !IsReady(task) || !task.holds().empty(), kUnsaid, "the leader wakes no worker");
     }
-    const storage::v1::LeaseOutcome outcome = Lease(worker_id, 1);
+    storage::v1::LeaseOutcome outcome = Lease(worker_id, 1);
+    // As the leader does, if the task was held for its key.
+    while (outcome.tasks().empty() && !outcome.queue().empty()) {
+      Look();
+      outcome = Lease(worker_id, 1);
+    }
     if (!outcome.tasks().empty()) CheckDelivered(tasks_.at(outcome.tasks(0).task_id()), worker_id, is_busy);
     Look();  // even a dequeue without a task can choose its worker to be freed
     if (!outcome.tasks().empty()) return true;

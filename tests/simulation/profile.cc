@@ -364,6 +364,11 @@ void RedriveMembers(Profile* profile) {
   profile->clients.max_attempts = 1;
   profile->clients.redrive = 0.15;
 }
+void RepeatOften(Profile* profile) {
+  profile->clients.repeat = 0.6;
+  profile->clients.operate = 0.1;
+  profile->clients.max_attempts = 1;
+}
 void RestoreAlways(Profile* profile) { profile->restore = true; }
 void FailDisksOften(Profile* profile) { profile->faults.fail_disk = 10; }
 void FillInboxesOften(Profile* profile) { profile->faults.fill_inbox = 10; }
@@ -571,6 +576,8 @@ const std::vector<NamedBug>& AllBugs() {
        SnoozeSuspects},
       {"refund_forgotten", 3, 300, "a group shows its settings", PlantedBug::kRefundForgotten, {}, UseControls},
       {"old_payload_runs_last", 3, 100, "the newest payload", PlantedBug::kOldPayloadRunsLast, {}, UseControls},
+      {"key_overlaps", 3, 100, "one task of a key runs", PlantedBug::kKeyOverlaps, {}, UseControls},
+      {"retry_revives", 3, 300, "a retry brings nothing back", PlantedBug::kRetryRevives, {}, RepeatOften},
       {"parent_abandoned", 3, 300, "a set is abandoned only", PlantedBug::kParentAbandoned, {}, RedriveMembers},
       ResizeBug("config_counts_at_once", 100, "24 a CONFIG makes voters only", PlantedBug::kConfigCountsAtOnce),
       ResizeBug("nominee_keeps_quorum", 1000, "24 a quorum that elects", PlantedBug::kNomineeKeepsQuorum),

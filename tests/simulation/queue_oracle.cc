@@ -27,6 +27,7 @@ constexpr char kAttempts[] = "checker 5 attempts rise by one per lease";
 constexpr char kDead[] = "checker 5 at the limit, exactly one dead letter";
 constexpr char kOneTask[] = "checker 6 one task id, one task, one receipt";
 constexpr char kFirst[] = "checker 6 a duplicate was added by another call";
+constexpr char kRetried[] = "a retry brings nothing back";
 constexpr char kFull[] = "a queue takes tasks exactly until it is full";
 constexpr char kPaused[] = "a paused queue neither takes nor delivers tasks";
 constexpr char kInvented[] = "checker 2 only enqueued tasks are delivered";
@@ -105,7 +106,10 @@ void QueueOracle::Committed(const Entry& entry, const std::vector<CommandResult>
   Require(batch.ParseFromString(*entry.body), kResults, "an unreadable batch");
   const bool kept = apply_version_ >= queue::kApplyVersionKept;
   apply_version_ = std::max(batch.apply_version(), kept ? apply_version_ : 0);
-  if (due_handled_) HandleDue(now_.cluster_time_us);
+  if (due_handled_) {
+    const bool spares = batch.expire_before_us() != 0 && apply_version_ >= queue::kApplyVersionOfSparedLeases;
+    HandleDue(now_.cluster_time_us, spares ? batch.expire_before_us() : INT64_MAX);
+  }
   Require(static_cast<size_t>(batch.commands_size()) == results.size(), kResults, results.size(), " results for ",
           batch.commands_size(), " commands");
   for (int i = 0; i < batch.commands_size(); ++i) {
@@ -127,6 +131,7 @@ void QueueOracle::Committed(const Entry& entry, const std::vector<CommandResult>
     if (due_handled_ && (command.has_lease() || command.has_configure_queue())) PlaceReturned();
     OnCommand(command, result);
     FinishSets();
+    FollowHolds();
     OutrunInGroups();
   }
   if (due_handled_) PlaceReturned();
@@ -200,10 +205,11 @@ void QueueOracle::FinishCatchUp() {
   }
 }
 
-void QueueOracle::HandleDue(int64_t now_us) {
+void QueueOracle::HandleDue(int64_t now_us, int64_t expire_before_us) {
   const auto is_over = [&](const auto& kept) { return kept.second.until_us <= now_us; };
   std::erase_if(own_outcomes_, is_over);
   std::erase_if(set_refusals_, [&](const auto& refusal) { return refusal.second <= now_us; });
+  std::erase_if(met_, [&](const auto& met) { return met.second.known_until_us <= now_us; });
   const std::vector<std::string> overdue = OverdueSets();
   for (auto& [name, queue] : queues_) std::erase_if(queue.outcomes, is_over);
   std::erase_if(tasks_, [&](const auto& known) {
@@ -213,12 +219,13 @@ void QueueOracle::HandleDue(int64_t now_us) {
   });
   for (auto& [id, task] : tasks_) {
     ExpireIfLate(&task);
-    if (task.state == Task::State::kLeased && std::max(task.deadline_us, lease_floor_us_) <= now_us)
-      EndInSilence(&task);
+    const bool is_due = std::max(task.deadline_us, lease_floor_us_) <= now_us && task.deadline_us < expire_before_us;
+    if (task.state == Task::State::kLeased && is_due) EndInSilence(&task);
   }
   LetQueuesGo();
   ForgetSets(overdue);
   FinishSets();
+  FollowHolds();
   OutrunInGroups();
 }
 
@@ -245,9 +252,14 @@ void QueueOracle::SetState(Task* task, Task::State state) {
   queue.changed_us = now_.cluster_time_us;
   task->replaceable = false;
   if (state == Task::State::kDead) task->died_in = task->member;
+  if (state == Task::State::kDead) task->died_in_noted = apply_version_ >= queue::kApplyVersionOfLateAcks;
+  task->held = false;
+  if (task->state == Task::State::kLeased && !task->replace_key.empty())
+    freed_keys_.emplace(task->queue, task->replace_key);
+  if (state == Task::State::kLeased || state == Task::State::kEnded) task->takes_late_ack = false;
   if (state == Task::State::kDead || state == Task::State::kEnded) {
     Leave(&task->member, &Set::failed);
-    task->outran_from = 0;
+    if (state == Task::State::kEnded || apply_version_ < queue::kApplyVersionOfOutrunDead) task->outran_from = 0;
     task->outrun_by.clear();
   }
   task->was_released = false;
@@ -333,12 +345,9 @@ QueueOracle::Task& QueueOracle::Admit(const std::string& queue_name, const stora
   task.priority = added.priority();
   task.group = added.group();
   task.time_limit_us = apply_version_ >= queue::kApplyVersionOfTimeLimits ? added.time_limit_us() : 0;
-  task.added_us = now_.cluster_time_us;
-  task.has_own_ttl = added.ttl_us() != 0;
-  const int64_t ttl_us = task.has_own_ttl ? added.ttl_us() : queues_.at(queue_name).ttl_us;
-  task.expires_us = ttl_us == 0 ? 0 : now_.cluster_time_us + ttl_us;
   ++tasks_enqueued_;
   TakePlace(added, &task);
+  StartTtl(added, &task);
   Queue& queue = queues_.at(task.queue);
   ++queue.waiting;
   if (apply_version_ >= queue::kApplyVersionOfAddedCounts) ++queue.added;
@@ -364,60 +373,98 @@ void QueueOracle::OnEnqueue(const storage::v1::EnqueueCommand& command, const st
   for (int i = 0; i < command.tasks_size(); ++i) {
     const storage::v1::TaskToAdd& added = command.tasks(i);
     const std::string name = KeyOf(command.queue(), added.task_id());
-    const auto known = tasks_.find(name);
+    const IdUse use = UseOf(command.queue(), added, call);
     const EnqueueException* exception = exceptions.contains(i) ? exceptions[i] : nullptr;
-    if (exception != nullptr && exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN) {
-      Require(known == tasks_.end(), kOneTask, "the duplicate of task ", added.task_id(), " tries to join a set");
+    const auto is = [exception](storage::v1::EnqueueExceptionKind kind) {
+      return exception != nullptr && exception->kind() == kind;
+    };
+    if (is(storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN)) {
+      Require(use.runs_task(), kOneTask, "the duplicate of task ", added.task_id(), " tries to join a set");
       OnSetNotOpen(added.set(), call);
+    } else if (exception != nullptr && use.kind == IdUse::Kind::kNew && fading_.contains(name)) {
       continue;
+    } else if (exception == nullptr ||
+               (use.kind == IdUse::Kind::kRedrive && is(storage::v1::ENQUEUE_EXCEPTION_KIND_REPEATED))) {
+      Require(use.runs_task() && (exception == nullptr) == (use.kind != IdUse::Kind::kRedrive),
+              use.is_retry ? kRetried : kOneTask, "task ", added.task_id(), " is added again");
+      OnAdded(command, i, call, use);
+    } else if (is(storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE) || is(storage::v1::ENQUEUE_EXCEPTION_KIND_REPEATED)) {
+      OnDuplicate(added, i, call, use, *exception);
+    } else {
+      OnRefused(command, i, call, use, exception->kind());
     }
-    if (exception != nullptr && known == tasks_.end() && fading_.contains(name)) continue;
-    if (exception == nullptr) {
-      Require(known == tasks_.end(), kOneTask, "task ", added.task_id(), " is added again");
-      const auto refusal = refused_.find({added.task_id(), call});
-      const bool was_refused =
-          call != 0 && refusal != refused_.end() && refusal->second.remembered && RemembersRefusals();
-      Require(!queues_.at(command.queue()).enqueues_paused && !was_refused, kPaused, "task ", added.task_id(),
-              " is added");
-      Require(!LacksRoom(command, i, i + 1), kFull, "task ", added.task_id(), " is added");
-      Task& task = Admit(command.queue(), added);
-      task.call = call;
-      task.position = i;
-      Join(added.set(), &task);
-    } else if (exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE ||
-               exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_REPEATED) {
-      Require(known != tasks_.end() && known->second.payload == added.payload() &&
-                  known->second.index == exception->index() && known->second.epoch.round == exception->round() &&
-                  ToInt(known->second.epoch.node) == exception->node(),
-              kOneTask, "task ", added.task_id(), " is reported as a duplicate with another receipt");
-      const bool repeated = call != 0 && known->second.call == call && known->second.position == i;
-      Require(repeated == (exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_REPEATED), kFirst, "task ",
-              added.task_id(), " was added by call #", known->second.call, ", but call #", call,
-              repeated ? " hears that another call did it" : " hears that it did so itself");
-      Require(repeated || exception->first_state() == StateOf(known->second), kTruth, "the duplicate of task ",
-              added.task_id(), " reports the state ", exception->first_state());
-      Require(repeated || !IsOutside(added.set(), known->second), kTruth, "its set does not wait for task ",
-              added.task_id());
-    } else if (exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_OUTSIDE_SET) {
-      const bool again = NoteRefusal(added.task_id(), call, command.queue()) && call != 0;
-      Require(again || (known != tasks_.end() && IsOutside(added.set(), known->second)), kTruth,
-              "its set refuses task ", added.task_id());
-    } else if (exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED) {
-      const bool again = NoteRefusal(added.task_id(), call, command.queue()) && call != 0;
-      Require(known == tasks_.end() && (again || queues_.at(command.queue()).enqueues_paused), kPaused, "task ",
-              added.task_id(), " is refused");
-    } else if (exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL) {
-      const bool again = NoteRefusal(added.task_id(), call, command.queue()) && call != 0;
+  }
+}
+
+void QueueOracle::OnAdded(const storage::v1::EnqueueCommand& command, int position, Ticket call, const IdUse& use) {
+  const storage::v1::TaskToAdd& added = command.tasks(position);
+  const std::string name = KeyOf(command.queue(), added.task_id());
+  const auto refusal = refused_.find({added.task_id(), call});
+  const bool was_refused = call != 0 && refusal != refused_.end() && refusal->second.remembered && RemembersRefusals();
+  Require(!queues_.at(command.queue()).enqueues_paused && !was_refused, kPaused, "task ", added.task_id(), " is added");
+  Require(!LacksRoom(command, position, position + 1), kFull, "task ", added.task_id(), " is added");
+  if (use.kind == IdUse::Kind::kReuse) FreeId(name);
+  const bool redrives = use.kind == IdUse::Kind::kRedrive;
+  Task& task = redrives ? tasks_.at(name) : Admit(command.queue(), added);
+  if (redrives) RedriveByEnqueue(added, &task);
+  task.call = call;
+  task.position = position;
+  if (apply_version_ >= queue::kApplyVersionOfReusedIds) task.request = added.request();
+  if (!redrives) Join(added.set(), &task);
+}
+
+void QueueOracle::OnDuplicate(const storage::v1::TaskToAdd& added, int position, Ticket call, const IdUse& use,
+                              const EnqueueException& exception) {
+  const Task* first = use.first;
+  Require(first != nullptr && first->payload == added.payload() && first->index == exception.index() &&
+              first->epoch.round == exception.round() && ToInt(first->epoch.node) == exception.node(),
+          use.is_retry ? kRetried : kOneTask, "task ", added.task_id(),
+          " is reported as a duplicate with another receipt");
+  Require(use.kind == IdUse::Kind::kTaken, "a confirmed task will run, or has been done", "task ", added.task_id());
+  const bool repeated = call != 0 && use.added->call == call && use.added->position == position;
+  Require(repeated == (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_REPEATED), kFirst, "task ",
+          added.task_id(), " was added by call #", use.added->call, ", but call #", call,
+          repeated ? " hears that another call did it" : " hears that it did so itself");
+  if (repeated) return;
+  Require(exception.first_state() == StateOf(*first), kTruth, "the duplicate of task ", added.task_id(),
+          " reports the state ", exception.first_state());
+  Require(!IsOutside(added.set(), *first), kTruth, "its set does not wait for task ", added.task_id());
+  if (!use.is_retry) RememberCall(added.request(), *first);
+}
+
+void QueueOracle::OnRefused(const storage::v1::EnqueueCommand& command, int position, Ticket call, const IdUse& use,
+                            storage::v1::EnqueueExceptionKind why) {
+  const storage::v1::TaskToAdd& added = command.tasks(position);
+  const std::string& id = added.task_id();
+  const auto refused_before = [&] { return NoteRefusal(id, call, command.queue()) && call != 0; };
+  const auto id_refused_before = [&] { return !refused_ids_.emplace(call, id).second && call != 0; };
+  switch (why) {
+    case storage::v1::ENQUEUE_EXCEPTION_KIND_OUTSIDE_SET:
+      return Require(refused_before() || (use.first != nullptr && IsOutside(added.set(), *use.first)), kTruth,
+                     "its set refuses task ", id);
+    case storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED:
+      return Require((refused_before() || queues_.at(command.queue()).enqueues_paused) && use.runs_task(), kPaused,
+                     "task ", id, " is refused");
+    case storage::v1::ENQUEUE_EXCEPTION_KIND_FULL: {
+      const bool again = refused_before();
       // A late copy of an atomic command is also refused the tasks that the first one had room for.
       const bool unsure = command.atomic() && (!fading_.empty() || (call != 0 && outcomes_.at(call).size() > 1));
-      Require(known == tasks_.end() && (again || unsure || LacksRoom(command, command.atomic() ? 0 : i, i + 1)), kFull,
-              "task ", added.task_id(), " is refused");
-    } else if (exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_CONFLICT) {
-      Require(known == tasks_.end() || known->second.payload != added.payload(), kOneTask, "task ", added.task_id(),
-              " is reported as a conflict, but is none");
-    } else {
-      Require(command.atomic(), kOneTask, "task ", added.task_id(), " is aborted for no reason");
+      return Require(
+          use.runs_task() && (again || unsure || LacksRoom(command, command.atomic() ? 0 : position, position + 1)),
+          kFull, "task ", id, " is refused");
     }
+    case storage::v1::ENQUEUE_EXCEPTION_KIND_CONFLICT:
+      return Require(id_refused_before() || use.first == nullptr || use.first->payload != added.payload() ||
+                         (command.atomic() && use.runs_task()),
+                     kOneTask, "task ", id, " is reported as a conflict, but is none");
+    case storage::v1::ENQUEUE_EXCEPTION_KIND_ID_CANCELLED:
+    case storage::v1::ENQUEUE_EXCEPTION_KIND_ID_DEAD:
+      return Require(id_refused_before() ||
+                         (use.kind == IdUse::Kind::kEnded && (use.first->state == Task::State::kDead) ==
+                                                                 (why == storage::v1::ENQUEUE_EXCEPTION_KIND_ID_DEAD)),
+                     use.is_retry ? kRetried : kTruth, "the id of task ", id, " is refused");
+    default:
+      return Require(command.atomic(), kOneTask, "task ", id, " is aborted for no reason");
   }
 }
 
@@ -476,6 +523,7 @@ void QueueOracle::OnLease(const storage::v1::LeaseCommand& command, const storag
     const auto known = tasks_.find(KeyOf(command.queue(), leased.task_id()));
     if (known != tasks_.end()) outran |= Outrun(&known->second);
   }
+  outran |= FollowHolds(&outcome);
   std::vector<const Task*> fresh;
   for (const storage::v1::LeasedTaskOutcome& leased : outcome.tasks()) {
     if (outran) std::ranges::for_each(tasks_, [](auto& known) { known.second.passed = false; });
@@ -517,6 +565,7 @@ void QueueOracle::OnLeased(const storage::v1::LeaseCommand& command, const stora
   Require(delivery == 0, kDisjoint, name, " is delivered first as delivery ", delivery);
   Require(task.expires_us == 0 || task.expires_us > now_.cluster_time_us, "no task is delivered after its ttl", name);
   Require(!queues_.at(task.queue).deliveries_paused, kPaused, name, " is delivered");
+  Require(!HasRunningTwin(task), "one task of a key runs at a time", name, " is delivered");
   task.delivery = task.undelivered = 0;
   Require(task.ready_from_us <= now_.cluster_time_us, kDisjoint, name, " is leased before its delay ends");
   Require(leased.token() > task.token, kTokens, name, " gets token ", leased.token(), " after ", task.token);
@@ -556,11 +605,19 @@ QueueOracle::Task* QueueOracle::FindLeased(const std::string& queue, const stora
   return named ? &task : nullptr;
 }
 
+QueueOracle::Task* QueueOracle::FindAcked(const std::string& queue, const storage::v1::Lease& lease) {
+  const auto found = tasks_.find(KeyOf(queue, lease.task_id()));
+  if (found == tasks_.end() || !found->second.takes_late_ack) return FindLeased(queue, lease);
+  Task& task = found->second;
+  if (lease.worker_id().empty()) return task.token == lease.token() ? &task : nullptr;
+  return !task.snoozed && task.worker_id == lease.worker_id() ? &task : nullptr;
+}
+
 bool QueueOracle::CheckUpdate(Update update, const std::string& queue, const storage::v1::Lease& lease,
                               const storage::v1::LeaseUpdateOutcome& outcome, int position) {
   Require(position < outcome.updates_size(), kResults, "an update without a status");
   const LeaseStatus status = outcome.updates(position).status();
-  const bool current = FindLeased(queue, lease) != nullptr;
+  const bool current = (update == Update::kAck ? FindAcked(queue, lease) : FindLeased(queue, lease)) != nullptr;
   const std::string what = absl::StrCat("task ", lease.task_id(), " with token ", lease.token(), " or worker '",
                                         lease.worker_id(), "' gets status ", status);
   Require((status == storage::v1::LEASE_STATUS_OK) == current, kStale, what);
@@ -584,6 +641,8 @@ void QueueOracle::OnAck(const storage::v1::AckCommand& command, const storage::v
     const storage::v1::Lease& lease = command.leases(i);
     if (!CheckUpdate(Update::kAck, command.queue(), lease, outcome, i)) continue;
     Task& task = tasks_[KeyOf(command.queue(), lease.task_id())];
+    if (task.state == Task::State::kDead) task.member = TakeBack(task.died_in);
+    if (task.takes_late_ack && task.snoozed) ++task.attempt;
     Leave(&task.member, &Set::done);
     SetState(&task, Task::State::kEnded);
     task.known_until_us = KnownUntilUs(task);
@@ -597,7 +656,7 @@ void QueueOracle::OnAck(const storage::v1::AckCommand& command, const storage::v
 void QueueOracle::OnComplete(const storage::v1::CompleteCommand& command, const storage::v1::CompleteOutcome& outcome) {
   constexpr char kAllOrNothing[] = "a task ends with its follow-up tasks, or not at all";
   const storage::v1::Lease& lease = command.ack().leases(0);
-  const bool current = FindLeased(command.ack().queue(), lease) != nullptr;
+  const bool current = FindAcked(command.ack().queue(), lease) != nullptr;
   if (outcome.refused()) {
     Require(current, kAllOrNothing, "the lease of task ", lease.task_id(), " is over");
     const storage::v1::EnqueueCommand& next = command.follow_ups(outcome.added_size() - 1);
@@ -621,6 +680,8 @@ void QueueOracle::OnNack(const storage::v1::NackCommand& command, const storage:
     if (!CheckUpdate(Update::kNack, command.queue(), command.leases(i), outcome, i)) continue;
     Task& task = tasks_[KeyOf(command.queue(), command.leases(i).task_id())];
     task.nacked.insert(task.token);
+    task.takes_late_ack = apply_version_ >= queue::kApplyVersionOfLateAcks;
+    task.snoozed = command.snooze();
     KeepCheckpoint(command.leases(i), &task);
     if (command.snooze() && apply_version_ >= queue::kApplyVersionOfSnoozes) {
       Snooze(command, &task);

@@ -8,6 +8,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <tuple>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -139,6 +140,7 @@ class QueueOracle {
     uint64_t bytes = 0;  // of both
     Membership member;   // until it ends or dies
     Membership died_in;
+    bool died_in_noted = false;  // by the nodes, even if the set does not count redriven members
     std::string replace_key;
     bool replaceable = false;
     std::string replaced_by;
@@ -146,7 +148,7 @@ class QueueOracle {
     std::string outrun_by;     // leased
     int64_t max_delay_us = 0;  // of its series
     int64_t enqueued_us = 0;
-    int64_t added_us = 0;
+    int64_t ttl_from_us = 0;  // for its queue's ttl
     bool has_own_ttl = false;
     uint32_t snoozes = 0;
     uint32_t snoozes_forgiven = 0;
@@ -155,9 +157,13 @@ class QueueOracle {
     bool passed = false;          // the last delivery of its lane came from the other side
     std::string progress;         // of the newest lease, as text
     std::string checkpoint;
-    Ticket call = 0;     // that added it
-    int position = 0;    // in that call
-    LogIndex index = 0;  // its receipt
+    bool held = false;            // until `ready_from_us`, or until the lease of another task with its key ends
+    bool takes_late_ack = false;  // its newest lease has expired or was nacked
+    bool snoozed = false;         // that nack was a snooze
+    uint32_t request = 0;         // of `call`
+    Ticket call = 0;              // that added it
+    int position = 0;             // in that call
+    LogIndex index = 0;           // its receipt
     Epoch epoch;
     int64_t ready_from_us = 0;
     bool slowly_redriven = false;  // so it holds up no ordered group until then
@@ -238,7 +244,7 @@ class QueueOracle {
   bool MayBeOverBudget() const;
   void OnCommand(const storage::v1::Command& command, const storage::v1::CommandResult& result);
   // Ends the leases and dedup windows that are due at `now_us`. That happens before the entry's commands (rule 18).
-  void HandleDue(int64_t now_us);
+  void HandleDue(int64_t now_us, int64_t expire_before_us);
   void OnCatchUp(const storage::v1::ClockCommand& command, const storage::v1::CommandResult& result);
   void FinishCatchUp();
   // Creates the command's queue if necessary.
@@ -271,7 +277,38 @@ class QueueOracle {
   void Refund(const Task& task);
   void CheckGroupPage(const GroupModel& groups, const storage::v1::GroupPage& page) const;
   void CheckDemand(const std::string& name, uint64_t demand) const;
+  // queue_oracle_id.cc
+
+  // What a call must do with a task's id.
+  struct IdUse {
+    enum class Kind : uint8_t { kNew, kReuse, kRedrive, kTaken, kEnded } kind = Kind::kNew;
+    bool runs_task() const { return kind < Kind::kTaken; }
+
+    const Task* first = nullptr;  // that the call is about
+    const Task* added = nullptr;  // has the call that added that one
+    bool is_retry = false;
+  };
+  // These three are in queue_oracle.cc, for one task of OnEnqueue.
+  void OnAdded(const storage::v1::EnqueueCommand& command, int position, Ticket call, const IdUse& use);
+  void OnDuplicate(const storage::v1::TaskToAdd& added, int position, Ticket call, const IdUse& use,
+                   const storage::v1::EnqueueException& exception);
+  void OnRefused(const storage::v1::EnqueueCommand& command, int position, Ticket call, const IdUse& use,
+                 storage::v1::EnqueueExceptionKind why);
+  IdUse UseOf(const std::string& queue, const storage::v1::TaskToAdd& added, Ticket call) const;
+  void RememberCall(uint32_t call, const Task& met);
+  // Forgets the cancelled task with this name.
+  void FreeId(const std::string& name);
+  void RedriveByEnqueue(const storage::v1::TaskToAdd& added, Task* task);
+  // Starts the ttl of a task whose first due time is known.
+  void StartTtl(const storage::v1::TaskToAdd& added, Task* task) const;
   // queue_oracle_replace.cc
+
+  // Learns from the nodes which tasks they hold for their keys, and checks that. Runs where FinishSets does, and
+  // before the tasks of a dequeue are `leased`. Returns whether it has found a new one.
+  bool FollowHolds(const storage::v1::LeaseOutcome* leased = nullptr);
+  bool HasRunningTwin(const Task& task) const;
+  // Ends or marks the task that was its key's newest delivery. Returns whether that ends one that was ready.
+  bool TakeOver(Task* task);
   std::string ReplaceKeyOf(const storage::v1::TaskToAdd& added) const;  // empty if it has none that counts
   const Task* FindReplaceable(const std::string& queue, const std::string& key) const;
   // Gives a new task the last place, or that of the task which it replaces.
@@ -306,6 +343,8 @@ class QueueOracle {
   Membership AddMember(const std::string& name);
   // For a dead letter that is redriven. Returns its new membership, if any.
   Membership Rejoin(const Membership& died_in);
+  // The same, whatever the set's definition says.
+  Membership TakeBack(const Membership& died_in);
   // Empty if the task is no member, or its set is gone.
   std::string SetOf(const Membership& member) const;
   // Adds a member to one of the counts of its set.
@@ -391,6 +430,8 @@ class QueueOracle {
                    const storage::v1::LeaseUpdateOutcome& outcome, int position);
   // The task that `lease` names, if that lease is live; otherwise null.
   Task* FindLeased(const std::string& queue, const storage::v1::Lease& lease);
+  // The same for an ack, which can come late.
+  Task* FindAcked(const std::string& queue, const storage::v1::Lease& lease);
   template <typename... Words>
   void Require(bool holds, const char* check, const Words&... what) const {
     if (!holds) throw Violation(check, absl::StrCat("entry ", now_.index, ": ", what...));
@@ -403,7 +444,11 @@ class QueueOracle {
     bool remembered = false;
   };
   std::map<std::pair<std::string, Ticket>, Refusal> refused_;  // by task and call
-  uint32_t apply_version_ = 0;                                 // of the batch that is being checked
+  // Tasks as calls have met them, by queue number, id and call. Their `known_until_us` says for how long.
+  std::map<std::tuple<uint32_t, std::string, uint32_t>, Task> met_;
+  std::set<std::pair<Ticket, std::string>> refused_ids_;      // by call and task
+  std::set<std::pair<std::string, std::string>> freed_keys_;  // by queue: a lease has ended since FollowHolds
+  uint32_t apply_version_ = 0;                                // of the batch that is being checked
   // Purged tasks after the dedup window. The nodes may remember them a little longer.
   std::set<std::string> fading_;
   std::map<std::string, Queue> queues_;

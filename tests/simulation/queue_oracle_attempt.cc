@@ -16,6 +16,7 @@ int64_t QueueOracle::BackoffOf(const Task& task) {
 }
 
 void QueueOracle::EndAttempt(Task* task, int64_t ready_from_us, bool dies) {
+  if (!task->outrun_by.empty() && apply_version_ >= queue::kApplyVersionOfOutrunDead) dies = false;
   SetState(task, dies ? Task::State::kDead : Task::State::kReady);
   task->ready_from_us = ready_from_us;
   if (dies) ++deaths_;
@@ -29,6 +30,8 @@ void QueueOracle::EndInSilence(Task* task) {
       !task->suspect && queue.max_attempts > 1 && (queue.leased > 1 || queue.silence_us > task->leased_us);
   queue.silence_us = now_.cluster_time_us;
   task->timed_out = task->at_time_limit;
+  task->takes_late_ack = !task->timed_out && apply_version_ >= queue::kApplyVersionOfLateAcks;
+  task->snoozed = false;
   task->suspect = !task->timed_out || IsLast(*task, task->attempt + 1);
   int64_t ready_from_us = 0;
   if (task->timed_out && apply_version_ >= queue::kApplyVersionOfTimeoutDelays) {

@@ -177,7 +177,9 @@ void QueueOracle::ChangeTtl(const storage::v1::ConfigureQueueCommand& command, Q
   if (!command.apply_to_existing()) return;
   for (auto& [key, task] : tasks_) {
     if (task.queue != command.queue() || task.has_own_ttl || task.state == Task::State::kDead) continue;
-    task.expires_us = queue->ttl_us == 0 ? 0 : task.added_us + queue->ttl_us;
+    const bool is_early = task.token == 0 && !task.held && StateOf(task) == storage::v1::TASK_STATE_DELAYED &&
+                          apply_version_ >= queue::kApplyVersionOfTtlFromDue;
+    task.expires_us = queue->ttl_us == 0 ? 0 : (is_early ? task.ready_from_us : task.ttl_from_us) + queue->ttl_us;
   }
 }
 

@@ -12,7 +12,7 @@ bool QueueOracle::IsGroupBusy(const Task& task) const {
     const Task& other = known.second;
     const bool retried_later = other.state == Task::State::kReady && other.token != 0 && !other.slowly_redriven &&
                                other.ready_from_us > now_.cluster_time_us;
-    const bool waits = retried_later || (other.state == Task::State::kReady && other.suspect);
+    const bool waits = retried_later || other.held || (other.state == Task::State::kReady && other.suspect);
     return &other != &task && other.queue == task.queue && other.group == task.group &&
            (other.state == Task::State::kLeased || (waits && !task.suspect));
   });

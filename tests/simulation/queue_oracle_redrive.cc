@@ -23,7 +23,8 @@ std::vector<std::string> QueueOracle::DeadLetters(const std::string& queue) cons
 void QueueOracle::Revive(Task* task, int64_t ready_from_us) {
   SetState(task, Task::State::kReady);
   task->ready_from_us = ready_from_us;
-  task->slowly_redriven = apply_version_ >= queue::kApplyVersionOfSlowRedrives;
+  task->takes_late_ack = false;
+  task->slowly_redriven = ready_from_us != 0 && apply_version_ >= queue::kApplyVersionOfSlowRedrives;
   task->expires_us = 0;
   task->has_own_ttl = false;
   task->attempts_forgiven = task->attempt;
@@ -39,13 +40,18 @@ bool QueueOracle::Move(Task* task, const storage::v1::EnqueueCommand& to, int64_
   CreateQueue(to);
   const std::string name = KeyOf(to.queue(), task->id);
   const Growth growth{.tasks = 1, .bytes = static_cast<int64_t>(task->bytes)};
-  if (tasks_.contains(name) || queues_.at(to.queue()).enqueues_paused || IsFull(to.queue(), growth)) return false;
+  storage::v1::TaskToAdd added;
+  added.set_task_id(task->id);
+  added.set_request(UINT32_MAX);  // a redrive is never a retry
+  const IdUse::Kind use = UseOf(to.queue(), added, 0).kind;
+  if ((use != IdUse::Kind::kNew && use != IdUse::Kind::kReuse) || queues_.at(to.queue()).enqueues_paused ||
+      IsFull(to.queue(), growth))
+    return false;
   if (fading_.contains(name)) {
     const auto page = queue::ReadTask(replay_.After(commands_done_), task->queue, task->id);
     if (page && !page->tasks().empty()) return false;
   }
-  storage::v1::TaskToAdd added;
-  added.set_task_id(task->id);
+  if (use == IdUse::Kind::kReuse) FreeId(name);
   added.set_payload(task->payload);
   *added.mutable_headers() = task->headers;
   added.set_priority(task->priority);
@@ -53,7 +59,9 @@ bool QueueOracle::Move(Task* task, const storage::v1::EnqueueCommand& to, int64_
   added.set_time_limit_us(task->time_limit_us);
   added.set_delay_us(delay_us);
   Task& moved = Admit(to.queue(), added);
-  if (moved.expires_us != 0 && apply_version_ >= queue::kApplyVersionOfFreshRedrives) moved.expires_us += delay_us;
+  if (moved.expires_us != 0 && apply_version_ >= queue::kApplyVersionOfFreshRedrives) {
+    moved.expires_us = moved.ready_from_us + queues_.at(to.queue()).ttl_us;
+  }
   moved.replace_key = task->replace_key;
   moved.checkpoint = task->checkpoint;
   moved.member = Rejoin(task->died_in);

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "server/queue/rows/lookup.h"
 #include "tests/simulation/queue_oracle.h"
 
 namespace fila::sim {
@@ -56,16 +57,70 @@ void QueueOracle::TakePlace(const storage::v1::TaskToAdd& added, Task* task) {
 
 bool QueueOracle::Outrun(Task* task) {
   if (!task->replaceable || task->outran_from != 0 || apply_version_ < queue::kApplyVersionOfOutrunKeys) return false;
+  return TakeOver(task);
+}
+
+bool QueueOracle::TakeOver(Task* task) {
   task->outran_from = task->place;
   for (auto& [key, older] : tasks_) {
     if (older.outran_from == 0 || &older == task || older.replace_key != task->replace_key) continue;
     if (older.queue != task->queue) continue;
     task->outran_from = std::exchange(older.outran_from, 0);
+    if (older.state == Task::State::kDead) {
+      older.replaced_by = task->id;
+      tasks_to_check_.emplace_back(key, kNewestLast);
+      Remove(&older);
+      return false;
+    }
     older.outrun_by = task->id;
     ExpireIfLate(&older);
     return older.state == Task::State::kEnded;
   }
   return false;
+}
+
+bool QueueOracle::HasRunningTwin(const Task& task) const {
+  if (task.replace_key.empty() || apply_version_ < queue::kApplyVersionOfHeldKeys) return false;
+  return std::ranges::any_of(tasks_, [&](const auto& known) {
+    const Task& other = known.second;
+    return other.state == Task::State::kLeased && other.replace_key == task.replace_key && other.queue == task.queue;
+  });
+}
+
+// When a task that was ready is held depends on which tasks a dequeue has looked at, so the model can't tell by itself.
+bool QueueOracle::FollowHolds(const storage::v1::LeaseOutcome* leased) {
+  auto freed = std::exchange(freed_keys_, {});
+  std::map<uint64_t, Task*> waiting;  // by place
+  for (auto& [name, task] : tasks_) {
+    if (task.state != Task::State::kReady || task.replace_key.empty()) continue;
+    const auto is_twin = [&](const storage::v1::LeasedTaskOutcome& one) {
+      const auto other = tasks_.find(KeyOf(leased->queue(), one.task_id()));
+      return other != tasks_.end() && &other->second != &task && other->second.queue == task.queue &&
+             other->second.replace_key == task.replace_key && apply_version_ >= queue::kApplyVersionOfHeldKeys;
+    };
+    const bool has_twin = HasRunningTwin(task) || (leased != nullptr && std::ranges::any_of(leased->tasks(), is_twin));
+    if (task.held || (has_twin && IsDue(task))) waiting[task.place] = &task;
+  }
+  if (waiting.empty()) return false;
+  const queue::MapTable table = replay_.After(commands_done_);
+  bool found_new = false;
+  for (const auto& [place, task] : waiting) {
+    std::string key;
+    std::string bytes;
+    queue::TaskRow row;
+    const bool held = queue::FindRows(table, NumberOf(task->queue), task->id, &key, &bytes, &row) && row.held;
+    const bool is_next = task->held && !HasRunningTwin(*task) && freed.erase({task->queue, task->replace_key}) > 0;
+    Require(!held || !is_next, "the end of a lease wakes the next task of its key", "task ", task->id,
+            " is still held");
+    found_new |= held && !task->held;
+    if (held || task->held) {
+      task->ready_from_us = held ? row.due_us : 0;
+      returning_.insert(KeyOf(task->queue, task->id));
+      waiting_keyed_[KeyOf(task->queue, task->id)] = false;
+    }
+    task->held = held;
+  }
+  return found_new;
 }
 
 void QueueOracle::OutrunInGroups() {
@@ -117,7 +172,8 @@ bool QueueOracle::LacksRoom(const storage::v1::EnqueueCommand& command, int from
   std::map<std::string, int64_t> newest;  // the sizes of these tasks, by key
   for (int i = from; i < to; ++i) {
     const storage::v1::TaskToAdd& added = command.tasks(i);
-    if (tasks_.contains(KeyOf(command.queue(), added.task_id())) || !ids.insert(added.task_id()).second) continue;
+    const IdUse::Kind use = UseOf(command.queue(), added, command.call()).kind;
+    if ((use != IdUse::Kind::kNew && use != IdUse::Kind::kReuse) || !ids.insert(added.task_id()).second) continue;
     const std::string key = ReplaceKeyOf(added);
     if (const Task* old = FindReplaceable(command.queue(), key)) newest.emplace(key, old->bytes);
     const bool replaces = newest.contains(key);

@@ -142,9 +142,12 @@ QueueOracle::Membership QueueOracle::AddMember(const std::string& name) {
 
 QueueOracle::Membership QueueOracle::Rejoin(const Membership& died_in) {
   if (SetOf(died_in).empty() || apply_version_ < queue::kApplyVersionOfComposedSets) return {};
-  Set& set = sets_.at(died_in.set);
-  if (set.finished || !set.definition.count_redriven()) return {};
-  --set.failed;
+  return sets_.at(died_in.set).definition.count_redriven() ? TakeBack(died_in) : Membership{};
+}
+
+QueueOracle::Membership QueueOracle::TakeBack(const Membership& died_in) {
+  if (SetOf(died_in).empty() || sets_.at(died_in.set).finished) return {};
+  --sets_.at(died_in.set).failed;
   return AddMember(died_in.set);
 }
 

@@ -139,6 +139,9 @@ Wish Workload::ChooseEnqueue(int client) {
   wish.queue = profile().temporary ? kQueues[wish.temporary ? 1 : 0] : AnyQueue();
   const uint64_t tasks = random().Chance(0.7) ? 1 : random().Below(4) + 2;
   while (wish.tasks.size() < tasks) AddTask(client, &wish);
+  // Without a request id, a call is known by its marker, so these keep clear of those.
+  const bool has_request = ++enqueues_ % 4 != 0 && world_->oracle().apply_version() >= queue::kApplyVersionOfReusedIds;
+  if (has_request) wish.request = uint32_t{1} << 31 | enqueues_;
   wish.set = ChooseSetToJoin();
   wish.atomic = random().Chance(0.2);
   wish.max_attempts = profile().max_attempts;

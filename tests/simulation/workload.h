@@ -96,6 +96,7 @@ class Workload : public Clients::Listener {
   std::vector<User> users_;
   std::vector<KnownTask> known_tasks_;  // that a client tried to enqueue
   int large_tasks_ = 0;
+  uint32_t enqueues_ = 0;
   bool draining_ = false;
   NodeId only_node_ = kNoNode;
   std::map<uint64_t, uint64_t> ticks_before_;  // the drain, by the schedule's number

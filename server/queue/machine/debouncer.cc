@@ -57,8 +57,24 @@ std::string Debouncer::Outrun(CachedQueue* queue, std::string_view task_id, cons
   if (!keys_.IsWaiting(*queue, row.replace_key, task_id)) return {};
   std::optional<KeyIndex::Delivered> older = keys_.FindDelivered(*queue, row.replace_key);
   if (older.has_value() && older->task_id == task_id) return {};  // it has outrun that one while it waited
+  return TakeOver(queue, task_id, row, std::move(older));
+}
+
+void Debouncer::MakeNewest(CachedQueue* queue, std::string_view task_id, const TaskRow& row) {
+  std::string waiting_id;
+  TaskRow waiting;
+  if (keys_.FindWaiting(*queue, row.replace_key, &waiting_id, &waiting)) {
+    states_.Leave(queue, &waiting);
+    states_.EndAsReplaced(queue, waiting_id, &waiting, task_id);
+  }
+  std::optional<KeyIndex::Delivered> older = keys_.FindDelivered(*queue, row.replace_key);
+  if (!older.has_value() || older->task_id != task_id) TakeOver(queue, task_id, row, std::move(older));
+}
+
+std::string Debouncer::TakeOver(CachedQueue* queue, std::string_view task_id, const TaskRow& row,
+                                std::optional<KeyIndex::Delivered> older) {
   TaskRow old;
-  if (!older.has_value() || !keys_.FindLive(*queue, older->task_id, &old)) {
+  if (!older.has_value() || !keys_.FindUnended(*queue, older->task_id, &old)) {
     older = {.first_place = row.sequence, .task_id = {}};
   } else if (old.state == TaskState::kLeased) {
     old.outrun_by = task_id;
@@ -69,6 +85,22 @@ std::string Debouncer::Outrun(CachedQueue* queue, std::string_view task_id, cons
   }
   keys_.PutDelivered(*queue, row.replace_key, older->first_place, task_id);
   return std::move(older->task_id);
+}
+
+void Debouncer::FreeWaiting() {
+  WakeHeld();
+  FreeGroups();
+}
+
+// Only the oldest, because only one can be leased. The end of its lease wakes the next.
+void Debouncer::WakeHeld() {
+  for (const auto& [queue, key] : keys_.TakeFreed()) {
+    const std::string task_id = keys_.FirstHeld(*queue, key);
+    TaskRow row;
+    if (task_id.empty() || !keys_.FindLive(*queue, task_id, &row)) continue;
+    states_.Leave(queue, &row);
+    states_.MakeReady(queue, task_id, &row);
+  }
 }
 
 void Debouncer::FreeGroups() {
@@ -92,7 +124,8 @@ void Debouncer::DropOutrun(CachedQueue* queue, std::vector<Candidate>* ready) {
   std::set<std::string> outrun;
   for (const Candidate& candidate : *ready) {
     const TaskRow row = DecodeTask(candidate.task_bytes);
-    if (!entry_.IsTooLate(row)) outrun.insert(Outrun(queue, candidate.task_id, row));
+    if (entry_.IsTooLate(row) || keys_.HeldUntilUs(*queue, row) != 0) continue;
+    outrun.insert(Outrun(queue, candidate.task_id, row));
   }
   std::erase_if(*ready, [&](const Candidate& candidate) { return outrun.contains(candidate.task_id); });
 }

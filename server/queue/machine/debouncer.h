@@ -4,13 +4,17 @@
 // from the first task of the series.
 //
 // A task that was delivered stays until a newer one with its key is delivered too. Then it is outrun: it ends as
-// replaced, at once or when its lease ends. In an ordered group, the newer one can't be delivered first, so there it is
-// enough that it is ready. Redriven tasks take no part in any of this.
+// replaced, also as a dead letter. In an ordered group, the newer one can't be delivered first, so there it is enough
+// that it is ready. A task that was redriven from another queue, or before its first delivery, takes no part in this.
+//
+// While a task is leased, the others with its key are held: they count as delayed, so they are in nobody's way. Before
+// kApplyVersionOfHeldKeys, they could be leased too, and the older one was outrun when its lease ended.
 #ifndef FILA_SERVER_QUEUE_MACHINE_DEBOUNCER_H_
 #define FILA_SERVER_QUEUE_MACHINE_DEBOUNCER_H_
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,13 +40,21 @@ class Debouncer {
   // Cancels the waiting task, if any, and lets `row` inherit from it. `write` must add the new task for that time.
   void Add(CachedQueue* queue, const TaskToAddView& task, TaskRow* row,
            const std::function<void(int64_t due_us)>& write);
+  // Call this before a new call with its key redrives this dead letter. That makes it the newest task of the key.
+  void MakeNewest(CachedQueue* queue, std::string_view task_id, const TaskRow& row);
   // Call this with the tasks of a dequeue before any is leased.
   void DropOutrun(CachedQueue* queue, std::vector<Candidate>* ready);
-  // Ends the waiting tasks that keep a newer one with their key waiting in their ordered group. Only call this between
-  // commands, because those hold rows of tasks.
-  void FreeGroups();
+  // Lets tasks go on that waited for another one with their key. Only call this between commands, because those hold
+  // rows of tasks.
+  void FreeWaiting();
 
  private:
+  void WakeHeld();
+  // Ends the waiting tasks that keep a newer one with their key waiting in their ordered group.
+  void FreeGroups();
+  // Makes the task its key's newest delivery, in place of `older`. Returns the id of that one, if it had not ended.
+  std::string TakeOver(CachedQueue* queue, std::string_view task_id, const TaskRow& row,
+                       std::optional<KeyIndex::Delivered> older);
   // Returns the id of the task that this one outruns, if any.
   std::string Outrun(CachedQueue* queue, std::string_view task_id, const TaskRow& row);
 

@@ -38,14 +38,6 @@ uint64_t ContentHash(const EnqueueView& command, const TaskToAddView& task) {
   return Hash64(task.payload, hash);
 }
 
-// Whether the same command is in the log twice, and its first copy added the task. If the command names the task twice,
-// only the first counts as a repeat.
-bool IsRepeat(const EnqueueView& command, uint32_t position, const TaskRow& row) {
-  if (command.call == 0 || row.call != command.call) return false;
-  const auto task = command.tasks.begin() + position;
-  return std::none_of(command.tasks.begin(), task, [&](const auto& before) { return before.task_id == task->task_id; });
-}
-
 void AddException(EnqueueOutcome* outcome, uint32_t position, EnqueueExceptionKind kind, const TaskRow* first) {
   storage::v1::EnqueueException* exception = outcome->add_exceptions();
   exception->set_position(position);
@@ -63,6 +55,9 @@ void AddWarning(EnqueueOutcome* outcome, uint32_t position, storage::v1::Warning
   warning->set_position(position);
   warning->set_kind(kind);
 }
+
+// A redrive needs no place and no room, because a dead letter has both.
+const Enqueuer::Load kNoLoad = {.needs_place = false, .needs_room = false};
 
 // An older build adds the task whatever its set is, so its version's rules must too. Nodes refuse such a task unless
 // they have not heard from the older member.
@@ -111,11 +106,12 @@ bool Enqueuer::RefuseAll(CachedQueue* queue, const EnqueueView& command, Load* l
     const TaskToAddView& task = command.tasks[i];
     const uint64_t hash = ContentHash(command, task);
     TaskRow row;
+    const IdUse use = ids_.Judge(queue, command, i, hash, &row);
     uint64_t first = hash;
-    if (queue != nullptr && states_.Find(*queue, task.task_id, &row)) {
-      first = row.content_hash;
-      if (first == hash && !IsRepeat(command, i, row) && RefuseOutsider(queue, command, task, row))
-        refused[i] = kOutsideSet;
+    if (use.kind == IdUse::Kind::kRefused) {
+      refused[i] = use.refusal;
+    } else if (use.kind == IdUse::Kind::kRepeat || use.kind == IdUse::Kind::kDuplicate) {
+      if (use.kind == IdUse::Kind::kDuplicate && RefuseOutsider(queue, command, task, row)) refused[i] = kOutsideSet;
     } else if (const auto [earlier, is_new] = load->added.insert({task.task_id, {hash, task.set}}); !is_new) {
       first = earlier->second.content_hash;
       if (task.set != earlier->second.set && sets_.RequiredSet(task.set) != 0) refused[i] = kOutsideSet;
@@ -124,8 +120,8 @@ bool Enqueuer::RefuseAll(CachedQueue* queue, const EnqueueView& command, Load* l
     } else if (queue != nullptr) {
       const uint64_t bytes = BytesOf(command, task);
       const int64_t bytes_before = load->bytes;
-      AddLoad(*queue, task, bytes, load);
-      if (const auto why = WhyRefused(queue, command, task, *load)) {
+      if (use.adds_task()) AddLoad(*queue, task, bytes, load);
+      if (const auto why = WhyRefused(queue, command, task, use.adds_task() ? *load : kNoLoad)) {
         refused[i] = *why;
         full = full || *why == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL;
         // Otherwise all later tasks would count as refused too, and an almost empty queue would be reported as full.
@@ -200,31 +196,31 @@ bool Enqueuer::RefuseOutsider(CachedQueue* queue, const EnqueueView& command, co
 
 void Enqueuer::AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t position, EnqueueOutcome* outcome) {
   const TaskToAddView& task = command.tasks[position];
-  TaskRow row;
+  TaskRow first;
   const uint64_t hash = ContentHash(command, task);
-  if (states_.Find(*queue, task.task_id, &row)) {
-    if (row.content_hash != hash) {
-      AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_CONFLICT, nullptr);
-    } else if (IsRepeat(command, position, row) && !entry_.Planted(PlantedBug::kRepeatIsDuplicate)) {
-      AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_REPEATED, &row);
-      AddWarning(outcome, position, WarningOfAdded(row));
-    } else if (RefuseOutsider(queue, command, task, row)) {
-      AddException(outcome, position, kOutsideSet, nullptr);
-    } else {
-      AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE, &row);
-      AddWarning(outcome, position, WarningOfDuplicate(ledger_.uncounted(), task, row, entry_.now_us, entry_.version));
-    }
-    return;
+  const IdUse use = ids_.Judge(queue, command, position, hash, &first);
+  if (!use.adds_task() && use.kind != IdUse::Kind::kRedrive) {
+    return AddKnownTask(queue, command, position, use, first, outcome);
   }
   std::optional<storage::v1::SetState> set;
   if (WantsSet(task, entry_.version) && !FindSetToJoin(task.set, command.call, &set.emplace())) {
     return AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN, nullptr);
   }
-  row.content_bytes = BytesOf(command, task);
+  const uint64_t bytes = BytesOf(command, task);
   Load load;
-  AddLoad(*queue, task, row.content_bytes, &load);
-  if (const auto why = WhyRefused(queue, command, task, load))
+  if (use.adds_task()) AddLoad(*queue, task, bytes, &load);
+  if (const auto why = WhyRefused(queue, command, task, use.adds_task() ? load : kNoLoad))
     return AddRefusal(queue, command, position, *why, outcome);
+  if (use.kind != IdUse::Kind::kNew) ids_.HandOver(queue, task.task_id, first);
+  // Removing a purged member has changed its set.
+  if (use.kind == IdUse::Kind::kReuse && set.has_value()) sets_.Find(task.set, &*set);
+  if (use.kind == IdUse::Kind::kRedrive) {
+    Redrive(queue, command, task, set.has_value() ? &*set : nullptr, &first);
+    AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_REPEATED, &first);
+    return AddWarning(outcome, position, WarningOfRedriven(ledger_.uncounted(), task, first));
+  }
+  TaskRow row;
+  row.content_bytes = bytes;
   row.content_hash = hash;
   if (set.has_value()) row.member_of = sets_.Join(&*set);
   if (task.redriven != nullptr) {
@@ -236,8 +232,42 @@ void Enqueuer::AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t 
   AddWarning(outcome, position, WarningOfAdded(row));
 }
 
+void Enqueuer::AddKnownTask(CachedQueue* queue, const EnqueueView& command, uint32_t position, const IdUse& use,
+                            const TaskRow& first, EnqueueOutcome* outcome) {
+  const TaskToAddView& task = command.tasks[position];
+  if (use.kind == IdUse::Kind::kRefused) return AddException(outcome, position, use.refusal, nullptr);
+  if (use.kind == IdUse::Kind::kRepeat && !entry_.Planted(PlantedBug::kRepeatIsDuplicate)) {
+    AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_REPEATED, &first);
+    return AddWarning(outcome, position, WarningOfAdded(first));
+  }
+  if (RefuseOutsider(queue, command, task, first)) return AddException(outcome, position, kOutsideSet, nullptr);
+  AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE, &first);
+  const bool is_over = first.state == TaskState::kDead || StateOf(first) == storage::v1::TASK_STATE_CANCELLED;
+  outcome->mutable_exceptions()->rbegin()->set_needs_no_run(is_over && entry_.version >= kApplyVersionOfReusedIds);
+  AddWarning(outcome, position, WarningOfDuplicate(ledger_.uncounted(), task, first, entry_.now_us, entry_.version));
+  ids_.NoteDuplicate(queue, task, use, first);
+}
+
+// It keeps its receipt, place, lane and key, and what is known of its attempts.
+void Enqueuer::Redrive(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, SetState* set,
+                       TaskRow* row) {
+  row->call = command.call;
+  row->request = task.request;
+  row->time_limit_us = std::max<int64_t>(task.time_limit_us, 0);
+  if (set != nullptr) {
+    const bool was_member = set->number() == row->died_in || set->number() == row->failed_in;
+    row->member_of = was_member ? sets_.Rejoin(set->number()) : sets_.Join(set);
+  }
+  if (debouncer_.Handles(task) && task.replace_key == row->replace_key)
+    debouncer_.MakeNewest(queue, task.task_id, *row);
+  const int64_t delay_us = task.max_delay_us > 0 ? std::min(task.delay_us, task.max_delay_us) : task.delay_us;
+  states_.Revive(queue, task.task_id, row, Later(entry_.now_us, delay_us), &task);
+}
+
 void Enqueuer::AdmitTask(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, TaskRow* row) {
   row->call = command.call;
+  if (entry_.version >= kApplyVersionOfReusedIds) row->request = task.request;
+  if (entry_.version >= kApplyVersionOfWebhookIds) row->webhook_id = task.webhook_id;
   row->epoch = entry_.epoch;
   row->index = entry_.index;
   row->enqueued_us = entry_.now_us;

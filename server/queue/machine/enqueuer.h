@@ -11,6 +11,7 @@
 #include "fila/storage/v1/command.pb.h"
 #include "server/queue/machine/applied_entry.h"
 #include "server/queue/machine/debouncer.h"
+#include "server/queue/machine/id_judge.h"
 #include "server/queue/machine/key_index.h"
 #include "server/queue/machine/queue_book.h"
 #include "server/queue/machine/repeats.h"
@@ -55,7 +56,8 @@ class Enqueuer {
         states_(states),
         debouncer_(debouncer),
         revoker_(revoker),
-        queue_book_(queue_book) {}
+        queue_book_(queue_book),
+        ids_(entry, ledger, repeats, states) {}
 
   void Enqueue(const EnqueueView& command, storage::v1::EnqueueOutcome* outcome);
   void Enqueue(const storage::v1::EnqueueCommand& command, storage::v1::EnqueueOutcome* outcome);
@@ -71,6 +73,12 @@ class Enqueuer {
   CachedQueue* FindQueueOf(const EnqueueView& command);
   CachedQueue* CreateQueueFor(const EnqueueView& command);
   void AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t position, storage::v1::EnqueueOutcome* outcome);
+  // Answers for a task whose id stays with `first`.
+  void AddKnownTask(CachedQueue* queue, const EnqueueView& command, uint32_t position, const IdUse& use,
+                    const TaskRow& first, storage::v1::EnqueueOutcome* outcome);
+  // Lets the dead letter `row` run again, with the task's times, and in its set unless that is null.
+  void Redrive(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, storage::v1::SetState* set,
+               TaskRow* row);
   // Adds a task that nothing stands against. `row` has its content's size and hash, and its sets.
   void AdmitTask(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, TaskRow* row);
 
@@ -111,6 +119,7 @@ class Enqueuer {
   Debouncer& debouncer_;
   Revoker& revoker_;
   QueueBook& queue_book_;
+  IdJudge ids_;
   EnqueueView enqueue_;
   std::string key_;
   std::string value_;

@@ -54,7 +54,10 @@ std::optional<int64_t> ExpiryReview::ExpiryOf(const CachedQueue& queue, const Ex
   const bool has_own_ttl = !dead && row.expires_us != 0 && !row.ttl_of_queue;
   if (!span_us.has_value() || has_own_ttl) return std::nullopt;
   if (*span_us == 0) return 0;
-  int64_t since_us = dead ? entry_.now_us : Later(row.enqueued_us, row.added_after_us);
+  int64_t since_us = dead ? entry_.now_us : Later(row.enqueued_us, row.added_after_us + row.first_delay_us);
+  // Older versions stored no first delay.
+  const bool awaits_first_due = row.state == TaskState::kDelayed && row.token == 0 && !row.held;
+  if (awaits_first_due && entry_.version >= kApplyVersionOfTtlFromDue) since_us = row.due_us;
   if (dead && ledger_.Get(SequenceKey(RowKind::kAttempts, queue.row.number, row.sequence, &key_), &value_)) {
     const std::vector<AttemptRow> attempts = DecodeAttempts(value_);
     if (!attempts.empty()) since_us = attempts.back().ended_us;

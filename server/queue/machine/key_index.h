@@ -1,5 +1,5 @@
-// Owns the rows that lead from a replace key to its tasks: the one that waits and can be replaced, and the newest one
-// that was delivered. debouncer.h has the rules.
+// Owns the rows that lead from a replace key to its tasks: the one that waits and can be replaced, the newest one that
+// was delivered, the one that is leased, and those that are held until that lease ends. debouncer.h has the rules.
 #ifndef FILA_SERVER_QUEUE_MACHINE_KEY_INDEX_H_
 #define FILA_SERVER_QUEUE_MACHINE_KEY_INDEX_H_
 
@@ -39,6 +39,8 @@ class KeyIndex {
   void PutDelivered(const CachedQueue& queue, std::string_view key, uint64_t first_place, std::string_view task_id);
   // Whether the task is ready, delayed or leased.
   bool FindLive(const CachedQueue& queue, std::string_view task_id, TaskRow* row);
+  // The same, but also for a dead letter.
+  bool FindUnended(const CachedQueue& queue, std::string_view task_id, TaskRow* row);
   // Whether the task that had this key and place, or one that replaced it, is ready, delayed or leased.
   bool IsUnderWay(const CachedQueue& queue, std::string_view key, uint64_t place);
 
@@ -46,15 +48,34 @@ class KeyIndex {
   void NoteWaiting(CachedQueue* queue, const TaskRow& row);
   // The task can no longer be replaced. Call this before it is leased.
   void Withdraw(const CachedQueue& queue, std::string_view task_id, const TaskRow& row);
-  // Call this before it dies or ends.
+  // Call this before it dies. It stays its key's newest delivery, so that a newer task can still outrun it.
+  void NoteDeath(const CachedQueue& queue, std::string_view task_id, TaskRow* row);
+  // Call this before it ends.
   void Forget(const CachedQueue& queue, std::string_view task_id, TaskRow* row);
+  // Until when the task must be held because another one with its key is leased; 0 if it need not.
+  int64_t HeldUntilUs(const CachedQueue& queue, const TaskRow& row) const;
+  void AddHeld(const CachedQueue& queue, std::string_view task_id, TaskRow* row);
+  // Does nothing unless the task is held.
+  void DropHeld(const CachedQueue& queue, TaskRow* row);
+  // The id of the oldest task that is held for this key; empty if there is none.
+  std::string FirstHeld(const CachedQueue& queue, std::string_view key);
+  // Call these when a task has got its token, and when that lease ends.
+  void BeginLease(const CachedQueue& queue, std::string_view task_id, const TaskRow& row);
+  void EndLease(CachedQueue* queue, const TaskRow& row);
+  // The keys that EndLease has seen since the last call.
+  std::vector<std::pair<CachedQueue*, std::string>> TakeFreed() { return std::exchange(freed_, {}); }
   // The keys in ordered queues that NoteWaiting has seen since the last call.
   std::vector<std::pair<CachedQueue*, std::string>> TakeNoted() { return std::exchange(noted_, {}); }
 
  private:
+  bool TakesTurns(const TaskRow& row) const {
+    return !row.replace_key.empty() && entry_.version >= kApplyVersionOfHeldKeys;
+  }
+
   const AppliedEntry& entry_;
   Ledger& ledger_;
   std::vector<std::pair<CachedQueue*, std::string>> noted_;
+  std::vector<std::pair<CachedQueue*, std::string>> freed_;
   std::string key_;
   std::string value_;
   std::string row_bytes_;

@@ -26,6 +26,14 @@ std::string NameWithCall(std::string_view name, uint32_t call) {
 
 }  // namespace
 
+void Repeats::Load() {
+  const std::string end(1, static_cast<char>(RowKind::kReusedId) + 1);
+  ledger_.uncounted().Scan(KindKey(RowKind::kReusedId, &key_), end, [this](auto, auto) {
+    may_have_skips_ = true;
+    return false;
+  });
+}
+
 bool Repeats::FindOutcome(const CachedQueue* queue, const std::string& request_id, CommandResult::KindCase kind,
                           CommandResult* result) {
   std::string bytes;
@@ -83,6 +91,53 @@ void Repeats::KeepRefusalOfSet(std::string_view set, uint32_t call) {
   ledger_.Put(NameKey(RowKind::kRefusal, kNoQueue, set_refusals_.back(), &key_), "");
 }
 
+std::optional<TaskRow> Repeats::FindCall(const CachedQueue& queue, std::string_view task_id, uint32_t call) {
+  NameKey(RowKind::kCall, queue.row.number, NameWithCall(task_id, call), &key_);
+  if (call == 0 || !ledger_.Get(key_, &value_) || entry_.Planted(PlantedBug::kRetryRevives)) return std::nullopt;
+  return DecodeTask(value_);
+}
+
+void Repeats::KeepCall(CachedQueue* queue, std::string_view task_id, uint32_t call, const TaskRow& met) {
+  if (call == 0) return;
+  TaskRow row;
+  row.state = TaskState::kEnded;
+  row.last_end = LeaseEnd::kCancelled;
+  row.content_hash = met.content_hash;
+  row.call = met.call;
+  row.epoch = met.epoch;
+  row.index = met.index;
+  row.sequence = met.sequence;
+  queues_.Touch(queue);
+  queue->calls.push_back(NameWithCall(task_id, call));
+  ledger_.Put(NameKey(RowKind::kCall, queue->row.number, queue->calls.back(), &key_), Encoded(row, &value_));
+}
+
+// Each ended task has exactly one plan, and the row that lists it can't be found from the task. So we count the plans
+// that have lost their task, and skip as many.
+void Repeats::SkipForgetting(const CachedQueue& queue, std::string_view task_id) {
+  may_have_skips_ = true;
+  PutSkips(SkipsOf(queue.row.number, task_id) + 1);
+}
+
+void Repeats::Forget(RowKind kind, uint32_t queue, std::string_view name) {
+  const uint64_t skips = kind == RowKind::kTask && may_have_skips_ ? SkipsOf(queue, name) : 0;
+  if (skips > 0) return PutSkips(skips - 1);
+  ledger_.Delete(NameKey(kind, queue, name, &key_));
+}
+
+// Not counted, because nodes can differ in may_have_skips_.
+uint64_t Repeats::SkipsOf(uint32_t queue, std::string_view task_id) {
+  const bool known = ledger_.uncounted().Get(NameKey(RowKind::kReusedId, queue, task_id, &key_), &value_);
+  return known ? RowReader(value_).Varint() : 0;
+}
+
+void Repeats::PutSkips(uint64_t skips) {
+  if (skips == 0) return ledger_.Delete(key_);
+  value_.clear();
+  RowWriter(&value_).Varint(skips);
+  ledger_.Put(key_, value_);
+}
+
 void Repeats::ScheduleForgetting() {
   uint64_t group = 0;
   ForgetLater(kNoQueue, RowKind::kOutcome, kOutcomeKeptUs, &outcomes_, &group);
@@ -96,6 +151,7 @@ void Repeats::ScheduleForgetting() {
     ForgetLater(queue->row.number, RowKind::kTask, removed_window_us, &queue->removed, &group);
     ForgetLater(queue->row.number, RowKind::kOutcome, kOutcomeKeptUs, &queue->outcomes, &group);
     ForgetLater(queue->row.number, RowKind::kRefusal, kRefusalKeptUs, &queue->refused, &group);
+    ForgetLater(queue->row.number, RowKind::kCall, std::max(window_us, kOutcomeKeptUs), &queue->calls, &group);
   }
 }
 

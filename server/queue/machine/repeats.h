@@ -1,5 +1,5 @@
-// A command can be in the log twice. This owns the rows that give its second copy the answer of the first: outcomes
-// and refusals.
+// A command can be in the log twice, and a client can retry its call. This owns the rows that give the second the answer
+// of the first: outcomes, refusals and calls.
 #ifndef FILA_SERVER_QUEUE_MACHINE_REPEATS_H_
 #define FILA_SERVER_QUEUE_MACHINE_REPEATS_H_
 
@@ -29,6 +29,9 @@ class Repeats {
   Repeats(const AppliedEntry& entry, Ledger& ledger, MetaRow& meta, QueueCache& queues)
       : entry_(entry), ledger_(ledger), meta_(meta), queues_(queues) {}
 
+  // Call this at the start, and after a restore.
+  void Load();
+
   // The outcome of an earlier command with this request id. Such a command must not be done again. `queue` is null
   // for changes to schedules, sets and groups.
   bool FindOutcome(const CachedQueue* queue, const std::string& request_id, storage::v1::CommandResult::KindCase kind,
@@ -43,18 +46,31 @@ class Repeats {
   bool SetHasRefused(std::string_view set, uint32_t call);
   void KeepRefusalOfSet(std::string_view set, uint32_t call);
 
-  // At the end of an entry: plans to forget its outcomes and refusals, and the tasks that it has ended.
+  // The task that this call has met under this id, as cancelled, with only its receipt, place, call and content hash.
+  std::optional<TaskRow> FindCall(const CachedQueue& queue, std::string_view task_id, uint32_t call);
+  // For the queue's dedup window, and at least for kOutcomeKeptUs.
+  void KeepCall(CachedQueue* queue, std::string_view task_id, uint32_t call, const TaskRow& met);
+
+  // At the end of an entry: plans to forget its outcomes, refusals and calls, and the tasks that it has ended.
   void ScheduleForgetting();
+  // A new task takes the id of an ended one. The plan to forget that one must not delete the new one's row.
+  void SkipForgetting(const CachedQueue& queue, std::string_view task_id);
+  // Call this when such a plan is due.
+  void Forget(RowKind kind, uint32_t queue, std::string_view name);
 
  private:
   // The rows that remember that this call was refused this task.
   std::vector<std::string> RefusalNames(std::string_view task_id, uint32_t call) const;
+  // Reads the row of kind kReusedId, whose key is then in `key_`; 0 if there is none.
+  uint64_t SkipsOf(uint32_t queue, std::string_view task_id);
+  void PutSkips(uint64_t skips);
   void ForgetLater(uint32_t queue, RowKind kind, int64_t window_us, std::vector<std::string>* names, uint64_t* group);
 
   const AppliedEntry& entry_;
   Ledger& ledger_;
   MetaRow& meta_;
   QueueCache& queues_;
+  bool may_have_skips_ = false;  // if not, forgetting a task needs no read
   // Of this entry, and of no queue.
   std::vector<std::string> outcomes_;
   std::vector<std::string> set_refusals_;

@@ -51,7 +51,7 @@ void Schedules::Change(const storage::v1::ChangeScheduleCommand& command, Comman
     ChangeOnce(command, result->mutable_schedule());
     repeats_.KeepOutcome(nullptr, command.request_id(), *result);
   }
-  result->set_warning(WarningOfPlanned(command.create().enqueue(), &queues_));
+  result->set_warning(WarningOfPlanned(command.create().enqueue(), &queues_, entry_.version));
 }
 
 void Schedules::ChangeOnce(const storage::v1::ChangeScheduleCommand& command, ScheduleOutcome* outcome) {

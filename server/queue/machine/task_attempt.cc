@@ -16,6 +16,7 @@ void TaskMachine::EndAttempt(CachedQueue* queue, std::string_view task_id, TaskR
   NoteTime(*queue, TaskPhase::kRan, row->leased_us);
   const bool dies = Blame(queue, how.end, *row) || how.reject;
   states_.Leave(queue, row);
+  row->takes_late_ack = how.end != AttemptEnd::kTimedOut && entry_.version >= kApplyVersionOfLateAcks;
   switch (how.end) {
     case AttemptEnd::kNacked:
       row->last_end = LeaseEnd::kNacked;
@@ -147,6 +148,7 @@ bool TaskMachine::Move(CachedQueue* queue, std::string_view task_id, TaskRow* ro
   moved.max_attempts = to.max_attempts();
   moved.tasks.push_back({.task_id = task_id, .delay_us = delay_us, .priority = lane.priority, .group = lane.group});
   moved.tasks[0].time_limit_us = row->time_limit_us;
+  moved.tasks[0].webhook_id = row->webhook_id;
   moved.tasks[0].redriven = row;
   std::string_view content = FindContent(ledger_.table(), queue->row.number, *row, &key_, &content_bytes);
   moved.tasks[0].trace = TakeTrace(&content);

@@ -36,10 +36,10 @@ DueRows CollectDue(const Ledger& ledger, RowKind kind, int64_t from_us, int64_t 
 
 }  // namespace
 
-void TaskMachine::HandleDue() {
+void TaskMachine::HandleDue(int64_t leases_until_us) {
   int left = kDueRowsPerBatchMax;
   const bool planted = entry_.Planted(PlantedBug::kExpiryNotReplicated) && entry_.results == Results::kNone;
-  if (entry_.now_us >= meta_.lease_floor_us && !planted) left -= ExpireLeases(left);
+  if (entry_.now_us >= meta_.lease_floor_us && !planted) left -= ExpireLeases(left, leases_until_us);
   left -= EndDelays(left);
   left -= ExpireTasks(left);
   ForgetEnded(left, entry_.now_us);
@@ -47,10 +47,10 @@ void TaskMachine::HandleDue() {
   sweeper_.Sweep();
 }
 
-int TaskMachine::ExpireLeases(int rows_max) {
-  if (leases_.deadlines().earliest_us() > entry_.now_us) return 0;
+int TaskMachine::ExpireLeases(int rows_max, int64_t until_us) {
+  if (leases_.deadlines().earliest_us() > until_us) return 0;
   int rows = 0;
-  const DueRows due = CollectDue(ledger_, RowKind::kLeaseDue, leases_.deadlines().earliest_us(), entry_.now_us,
+  const DueRows due = CollectDue(ledger_, RowKind::kLeaseDue, leases_.deadlines().earliest_us(), until_us,
                                  [&](auto) { return rows < rows_max && ++rows > 0; });
   int64_t next_us = due.next_us;
   for (const auto& [key, value] : due.rows) {
@@ -141,7 +141,7 @@ int TaskMachine::ForgetEnded(int rows_max, int64_t until_us) {
       });
   for (const auto& [key, value] : due.rows) {
     const ForgetRow row = DecodeForget(value);
-    for (const std::string_view name : row.names) ledger_.Delete(NameKey(row.kind, row.queue, name, &key_));
+    for (const std::string_view name : row.names) repeats_.Forget(row.kind, row.queue, name);
     if (row.kind == RowKind::kQueue) queue_book_.Look(row.queue, DueTimeOf(key));
     const bool has_history =
         row.kind == RowKind::kKept && ledger_.Get(NumberKey(RowKind::kQueueName, row.queue, &key_), &value_);

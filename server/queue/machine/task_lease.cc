@@ -90,6 +90,11 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
       states_.EndTooLate(queue, candidate.task_id, &row);
       continue;
     }
+    if (const int64_t until_us = keys_.HeldUntilUs(*queue, row)) {  // it was ready before that lease began
+      states_.Leave(queue, &row);
+      states_.Hold(queue, candidate.task_id, &row, until_us);
+      continue;
+    }
     if (!gates_.Pass(queue, row.lane)) continue;  // a suspect is chosen apart, so there can be one task too many
     NoteTime(*queue, TaskPhase::kWaited, std::max(row.enqueued_us, row.ready_us));
     states_.Lease(queue, candidate, &row, command);
@@ -144,6 +149,7 @@ void TaskMachine::Answer(const CachedQueue& queue, std::string_view task_id, con
   task->set_lease_duration_us(LeaseDuration(queue, command));
   task->set_snoozes(row.snoozes);
   if (!row.checkpoint.empty()) task->set_checkpoint(row.checkpoint);
+  if (!row.webhook_id.empty()) task->set_webhook_id(row.webhook_id);
   const bool has_lane = row.lane != 0 && ledger_.uncounted().Get(NumberKey(RowKind::kLane, row.lane, &key_), &value_);
   const LaneRow lane = has_lane ? DecodeLane(value_) : LaneRow();
   if (has_lane) task->set_group(std::string(lane.group));

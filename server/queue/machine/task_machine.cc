@@ -15,6 +15,7 @@ TaskMachine::TaskMachine(Table* table, PlantedBug bug) : entry_{.bug = bug}, led
   ledger_.set_hash(meta_.applied.state_hash);
   restorer_.Load();
   clock_.Load();
+  repeats_.Load();
   if (!IsRestoring()) leases_.Load();
 }
 
@@ -82,9 +83,10 @@ void TaskMachine::ApplyBatch(const std::string& body, EntryResult* result) {
   entry_.version = std::max(entry_.version, meta_.kept_version);
   entry_.disk = entry_.version >= kApplyVersionOfDiskLevels ? batch.disk() : storage::v1::DISK_LEVEL_UNSPECIFIED;
   budget_ = {.rows = batch.rows_max() == 0 ? kBudget.rows : batch.rows_max(), .bytes = kBudget.bytes};
-  if (!IsRestoring()) HandleDue();
+  const bool spares = batch.expire_before_us() != 0 && entry_.version >= kApplyVersionOfSparedLeases;
+  if (!IsRestoring()) HandleDue(spares ? std::min(batch.expire_before_us() - 1, entry_.now_us) : entry_.now_us);
   FinishSets();
-  debouncer_.FreeGroups();
+  debouncer_.FreeWaiting();
   Command command;
   CommandResult scratch;
   for (const std::string_view bytes : commands_) {
@@ -106,7 +108,7 @@ void TaskMachine::ApplyBatch(const std::string& body, EntryResult* result) {
       }
     }
     FinishSets();
-    debouncer_.FreeGroups();
+    debouncer_.FreeWaiting();
   }
   sweeper_.TrimHistories();
 }
@@ -165,6 +167,7 @@ void TaskMachine::ApplyCommand(const Command& command, CommandResult* result) {
     case Command::kRestore:
       restorer_.Restore(command.restore(), result->mutable_restore());
       clock_.Load();
+      repeats_.Load();
       // The snapshot has its own format and counters.
       if (!result->restore().refused() && meta_.kept_version != 0) KeepVersion(meta_.kept_version);
       return;

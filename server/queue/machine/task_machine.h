@@ -111,8 +111,10 @@ class TaskMachine {
   bool IsOverBudget(const Command& command, size_t bytes);
 
   // task_due.cc
-  void HandleDue();
-  int ExpireLeases(int rows_max);
+
+  // Leases with a deadline after `leases_until_us` don't expire yet.
+  void HandleDue(int64_t leases_until_us);
+  int ExpireLeases(int rows_max, int64_t until_us);
   int EndDelays(int rows_max);
   int ExpireTasks(int rows_max);
   int ForgetEnded(int rows_max, int64_t until_us);
@@ -132,7 +134,8 @@ class TaskMachine {
   void CompleteTask(const storage::v1::CompleteCommand& command, storage::v1::CompleteOutcome* outcome);
   template <typename List, typename Act>
   void UpdateEach(const List& command, LeaseEnd end, const Act& act, storage::v1::LeaseUpdateOutcome* outcome);
-  storage::v1::LeaseStatus Judge(const TaskRow& row, const storage::v1::Lease& lease, LeaseEnd end) const;
+  storage::v1::LeaseStatus Judge(const CachedQueue& queue, const TaskRow& row, const storage::v1::Lease& lease,
+                                 LeaseEnd end) const;
   void ExtendLease(CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row,
                    const storage::v1::ExtendCommand& command);
   // The task is leased. Its worker has lived to say this, so it is no suspect any more, as after a nack.

@@ -60,7 +60,7 @@ bool TaskMachine::AdmitCompletion(CachedQueue* queue, const storage::v1::Complet
     if (row->lacked_room) queue->row.growth -= std::min(queue->row.growth, weight);
     return true;
   }
-  if (row->lacked_room) return false;
+  if (row->lacked_room || row->state != TaskState::kLeased) return false;
   states_.Find(*queue, lease.task_id(), row);  // checking the next tasks has ended the row's views
   row->lacked_room = true;
   queue->row.growth += weight;
@@ -74,7 +74,7 @@ bool TaskMachine::AdmitResult(CachedQueue* queue, const storage::v1::Lease& leas
   if (!entry_.disk_low()) return true;
   const int64_t growth = GrowthOf(*queue, *row, lease, entry_.disk);
   if (growth > 0 && queue->row.growth >= (entry_.disk_critical() ? kGrowthBytesMax : kLateResultsBytesMax)) {
-    Postpone(queue, lease.task_id(), row);
+    if (row->state == TaskState::kLeased) Postpone(queue, lease.task_id(), row);
     return false;
   }
   queue->row.growth = static_cast<uint64_t>(std::max<int64_t>(static_cast<int64_t>(queue->row.growth) + growth, 0));

@@ -24,7 +24,7 @@ void TaskMachine::ChangeSet(const storage::v1::ChangeSetCommand& command, Comman
       sets_.Open(command, outcome);
       repeats_.KeepOutcome(nullptr, command.request_id(), *result);
     }
-    return result->set_warning(WarningOfPlanned(command.open().follow_up(), &queues_));
+    return result->set_warning(WarningOfPlanned(command.open().follow_up(), &queues_, entry_.version));
   }
   SetState set;
   const bool known = sets_.Find(command.name(), &set) && set.number() == command.number();

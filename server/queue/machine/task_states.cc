@@ -110,13 +110,7 @@ void TaskStates::Add(CachedQueue* queue, const TaskToAddView& task, std::span<co
     AppendContent(trace, headers, task.payload, &value_);
     ledger_.Put(SequenceKey(RowKind::kContent, queue->row.number, row->sequence, &key_), value_);
   }
-  const int64_t ttl_us = TimeToLive(*queue, task.ttl_us);
-  // A slow redrive only spreads the arrivals, so it must not use up their ttl.
-  const int64_t added_us =
-      task.redriven != nullptr && entry_.version >= kApplyVersionOfFreshRedrives ? due_us : entry_.now_us;
-  if (ttl_us > 0 && !entry_.Planted(PlantedBug::kTtlIgnored))
-    SetExpiry(*queue, task.task_id, Later(added_us, ttl_us), row);
-  row->ttl_of_queue = ttl_us > 0 && task.ttl_us <= 0 && entry_.version >= kApplyVersionOfExpiryReviews;
+  StartTtl(*queue, task, due_us, row);
   task_value_.clear();
   if (row->in_line) {
     ++queue->row.ready;
@@ -147,7 +141,9 @@ void TaskStates::Lease(CachedQueue* queue, const Candidate& candidate, TaskRow* 
   if (IsOfFirstRelease(entry_.version) || entry_.Planted(PlantedBug::kNackForgottenByNextLease)) row->nacked.clear();
   ++row->attempt;
   row->token = meta_.next_token++;
+  row->takes_late_ack = false;
   row->leased_us = entry_.now_us;
+  keys_.BeginLease(*queue, candidate.task_id, *row);
   leases_.SetDeadline(*queue, LeaseDuration(*queue, command), row);
   row->worker_id = command.worker_id();
   row->request_id = command.request_id();
@@ -156,9 +152,13 @@ void TaskStates::Lease(CachedQueue* queue, const Candidate& candidate, TaskRow* 
   leases_.Add(*queue, candidate.task_id, *row);
 }
 
-void TaskStates::Revive(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us) {
+void TaskStates::Revive(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us,
+                        const TaskToAddView* again) {
   Leave(queue, row);
   ClearExpiry(row);
+  if (again != nullptr) StartTtl(*queue, *again, due_us, row);
+  row->takes_late_ack = false;
+  row->died_in = 0;
   if (row->attempt == 0) ledger_.Delete(SequenceKey(RowKind::kAttempts, queue->row.number, row->sequence, &key_));
   row->attempts_forgiven = row->attempt;
   if (entry_.version >= kApplyVersionOfFreshRedrives) {
@@ -166,7 +166,8 @@ void TaskStates::Revive(CachedQueue* queue, std::string_view task_id, TaskRow* r
     row->released.clear();
     row->due_us = 0;  // left over if its ttl ended during a delay
   }
-  row->member_of = sets_.Rejoin(std::exchange(row->failed_in, 0));
+  const uint64_t failed_in = std::exchange(row->failed_in, 0);
+  if (row->member_of == 0) row->member_of = sets_.Rejoin(failed_in);
   ++hints_.counts.redriven;
   if (due_us <= entry_.now_us) return MakeReady(queue, task_id, row);
   if (entry_.version >= kApplyVersionOfSlowRedrives) row->last_end = LeaseEnd::kNone;
@@ -175,6 +176,7 @@ void TaskStates::Revive(CachedQueue* queue, std::string_view task_id, TaskRow* r
 
 void TaskStates::MoveOut(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
   Leave(queue, row);
+  if (entry_.version >= kApplyVersionOfOutrunDead) keys_.Forget(*queue, task_id, row);
   row->replace_key.clear();                                                 // or its id would be kept
   Retire(queue, task_id, row, LeaseEnd::kCancelled, /*in_history=*/false);  // it has not ended, but moved
   // Its id is free here, so that it can come back.
@@ -236,11 +238,13 @@ void TaskStates::Leave(CachedQueue* queue, TaskRow* row) {
       --counts.leased;
       counts.suspect_search.blocked = 0;
       lanes_.Change(queue, row->lane, [](LaneRow* lane) { --lane->busy; });
+      keys_.EndLease(queue, *row);
       return leases_.Drop(*queue, row);
     case TaskState::kDelayed:
       --counts.delayed;
       if (row->in_retry_index) --counts.retries.delayed;
-      if (IsRetry(*row)) lanes_.Change(queue, row->lane, [](LaneRow* lane) { --lane->busy; });
+      if (HoldsUpGroup(*row)) lanes_.Change(queue, row->lane, [](LaneRow* lane) { --lane->busy; });
+      keys_.DropHeld(*queue, row);
       return ledger_.Delete(DueKey(RowKind::kDelayDue, row->due_us, row->sequence, &key_));
     case TaskState::kDead:
       if (--counts.dead == 0) counts.dead_from = kNoSequence;
@@ -258,6 +262,9 @@ void TaskStates::ReturnToQueue(CachedQueue* queue, std::string_view task_id, Tas
 }
 
 void TaskStates::MakeReady(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
+  // In an ordered group, a held task would hold up those before it. The group usually keeps a key's tasks apart anyway.
+  const int64_t held_until_us = queue->settings.ordered_groups() ? 0 : keys_.HeldUntilUs(*queue, *row);
+  if (held_until_us != 0) return Hold(queue, task_id, row, held_until_us);
   keys_.NoteWaiting(queue, *row);
   row->state = TaskState::kReady;
   const int64_t since_us = row->due_us == 0 ? entry_.now_us : std::min(row->due_us, entry_.now_us);
@@ -271,10 +278,19 @@ void TaskStates::MakeReady(CachedQueue* queue, std::string_view task_id, TaskRow
   ready_.Add(queue, task_id, *row);
 }
 
+void TaskStates::Hold(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t until_us) {
+  keys_.AddHeld(*queue, task_id, row);
+  MakeDelayed(queue, task_id, row, until_us);
+}
+
 void TaskStates::MarkDead(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
+  if (!row->outrun_by.empty() && entry_.version >= kApplyVersionOfOutrunDead) {
+    return EndAsReplaced(queue, task_id, row, std::string(row->outrun_by));
+  }
   const uint64_t set = std::exchange(row->member_of, 0);
   if (sets_.Leave(set, row->last_end)) row->failed_in = set;
-  keys_.Forget(*queue, task_id, row);
+  if (entry_.version >= kApplyVersionOfLateAcks) row->died_in = set;
+  keys_.NoteDeath(*queue, task_id, row);
   ClearExpiry(row);
   const int64_t retention_us = queue->settings.dead_retention_us();
   if (retention_us > 0) SetExpiry(*queue, task_id, Later(entry_.now_us, retention_us), row);
@@ -328,7 +344,7 @@ void TaskStates::MakeDelayed(CachedQueue* queue, std::string_view task_id, TaskR
               Encoded(TaskName{queue->row.number, task_id}, &value_));
   meta_.delay_due_us = std::min(meta_.delay_due_us, due_us);
   ++queue->row.delayed;
-  if (IsRetry(*row)) lanes_.Change(queue, row->lane, [](LaneRow* lane) { ++lane->busy; });
+  if (HoldsUpGroup(*row)) lanes_.Change(queue, row->lane, [](LaneRow* lane) { ++lane->busy; });
 }
 
 void TaskStates::Retire(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end, bool in_history) {
@@ -365,12 +381,30 @@ void TaskStates::Retire(CachedQueue* queue, std::string_view task_id, TaskRow* r
   row->follow_up_of = 0;
   row->failed_in = 0;
   row->position = 0;
-  row->added_after_us = row->max_delay_us = 0;
+  row->added_after_us = row->max_delay_us = row->first_delay_us = 0;
+  row->takes_late_ack = false;
+  row->died_in = 0;
+  row->webhook_id.clear();
   row->snooze_reason.clear();
   row->checkpoint.clear();
   row->suspicion = Suspicion::kNone;
   Put(*queue, task_id, *row);
   (keyed ? queue->ended_keyed : queue->ended).emplace_back(task_id);
+}
+
+// A task's own ttl says when it becomes useless. Its queue's says how long a task may wait for a worker.
+void TaskStates::StartTtl(const CachedQueue& queue, const TaskToAddView& task, int64_t due_us, TaskRow* row) {
+  const int64_t ttl_us = TimeToLive(queue, task.ttl_us);
+  // A slow redrive only spreads the arrivals, so it must not use up their ttl.
+  int64_t from_us = task.redriven != nullptr && entry_.version >= kApplyVersionOfFreshRedrives ? due_us : entry_.now_us;
+  if (entry_.version >= kApplyVersionOfTtlFromDue) {
+    const int64_t first_due_us = std::max(due_us, entry_.now_us);
+    row->first_delay_us = std::max<int64_t>(first_due_us - row->enqueued_us - row->added_after_us, 0);
+    if (task.ttl_us <= 0) from_us = first_due_us;
+  }
+  if (ttl_us > 0 && !entry_.Planted(PlantedBug::kTtlIgnored))
+    SetExpiry(queue, task.task_id, Later(from_us, ttl_us), row);
+  row->ttl_of_queue = ttl_us > 0 && task.ttl_us <= 0 && entry_.version >= kApplyVersionOfExpiryReviews;
 }
 
 void TaskStates::SetExpiry(const CachedQueue& queue, std::string_view task_id, int64_t expires_us, TaskRow* row) {

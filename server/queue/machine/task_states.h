@@ -6,14 +6,17 @@
 //   (new)            Enqueue                                        ready or delayed
 //   delayed          its time comes, Run, Revoke                    ready
 //   ready            Lease                                          leased
+//   ready            another task with its key is leased            delayed, until that lease ends
 //   leased           Ack                                            ended
+//   not leased       a late Ack, after an expiry or a Nack          ended
 //   leased           Release, a snooze, a failed attempt            ready or delayed
 //   leased           a reject, a failed last attempt                dead
 //   ready, delayed   its ttl ends                                   dead, or ended with drop_expired
-//   ready, delayed   a newer task has its key (debouncer.h)         ended
-//   dead             Redrive                                        ready or delayed
+//   not leased       a newer task has its key (debouncer.h)         ended
+//   dead             Redrive, or a new call with its id             ready or delayed
 //   dead             its retention ends                             ended
 //   ended            the dedup window ends                          (forgotten)
+//   cancelled        a new call with its id                         (forgotten)
 //
 // A task keeps its place: when it returns, it is ahead of all tasks that were enqueued after it, unless it waits as a
 // suspect (task_picker.h) or keeps coming back (rotation.h). Each lease is an attempt, unless Release or a snooze
@@ -88,8 +91,9 @@ class TaskStates {
            int64_t due_us);
   // From ready to leased.
   void Lease(CachedQueue* queue, const Candidate& candidate, TaskRow* row, const storage::v1::LeaseCommand& command);
-  // From dead to ready, or to delayed until `due_us`.
-  void Revive(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us);
+  // From dead to ready, or to delayed until `due_us`. It has no ttl, unless a call has added it `again`.
+  void Revive(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us,
+              const TaskToAddView* again = nullptr);
   // Deletes a dead task that another queue has taken over.
   void MoveOut(CachedQueue* queue, std::string_view task_id, TaskRow* row);
   // From now on, the tasks of the queue are gone. Plan a sweep for their rows, because there can be millions.
@@ -97,11 +101,13 @@ class TaskStates {
   // Deletes the rows of a task that RemoveAll removed.
   void DeleteRemoved(CachedQueue* queue, std::string_view task_id);
 
-  // Takes a task out of its state. Call one of the next six functions after it.
+  // Takes a task out of its state. Call one of the next seven functions after it.
   void Leave(CachedQueue* queue, TaskRow* row);
   // Returns the task to the queue, at once or at `due_us`. It ends instead if it is too late, or was outrun.
   void ReturnToQueue(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us);
+  // Holds it instead while another task with its key is leased.
   void MakeReady(CachedQueue* queue, std::string_view task_id, TaskRow* row);
+  void Hold(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t until_us);
   void MarkDead(CachedQueue* queue, std::string_view task_id, TaskRow* row);
   // It was not delivered in time, or is a dead letter that is too old.
   void EndTooLate(CachedQueue* queue, std::string_view task_id, TaskRow* row);
@@ -115,6 +121,8 @@ class TaskStates {
   void MakeDelayed(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us);
   // Deletes what the task needed to be delivered, and remembers its id until the dedup window ends.
   void Retire(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end, bool in_history);
+  // For a task that is added now, and first due at `due_us`.
+  void StartTtl(const CachedQueue& queue, const TaskToAddView& task, int64_t due_us, TaskRow* row);
   void SetExpiry(const CachedQueue& queue, std::string_view task_id, int64_t expires_us, TaskRow* row);
   void ClearExpiry(TaskRow* row);
 

@@ -1,5 +1,5 @@
 // Rule 18: leases are acked, nacked, released or extended. Only the token must be right or, for callers without tokens,
-// the worker's name.
+// the worker's name. An ack can come late: until somebody else has the task, it still saves doing the work again.
 #include <algorithm>
 #include <type_traits>
 
@@ -7,6 +7,7 @@
 #include "common/text/cut_text.h"
 #include "server/queue/machine/task_events.h"
 #include "server/queue/machine/task_machine.h"
+#include "server/queue/rows/attempts.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/token_bucket.h"
 #include "server/queue/rules/disk_limit.h"
@@ -21,6 +22,17 @@ using storage::v1::LeaseStatus;
 // A worker's name matches the lease that the worker has, or the one that it acked by name.
 bool Matches(const storage::v1::Lease& lease, const TaskRow& row) {
   return lease.worker_id().empty() ? row.token == lease.token() : row.worker_id == lease.worker_id();
+}
+
+// Whether it names the task's last lease, and that has ended in a way that lets an ack count.
+bool IsLateAck(const Table& table, uint32_t queue, const storage::v1::Lease& lease, const TaskRow& row) {
+  if (!row.takes_late_ack || row.state == TaskState::kEnded) return false;
+  if (lease.worker_id().empty()) return row.token == lease.token();
+  std::string bytes;
+  const std::vector<AttemptRow> attempts = FindAttempts(table, {queue, row.sequence}, &bytes);
+  const auto last = std::find_if(attempts.rbegin(), attempts.rend(),
+                                 [](const AttemptRow& attempt) { return attempt.end != AttemptEnd::kTooLate; });
+  return row.last_end != LeaseEnd::kSnoozed && last != attempts.rend() && last->worker_id == lease.worker_id();
 }
 
 // Whether an earlier command ended this lease in the same way. The task may have been leased again since.
@@ -60,6 +72,7 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
             KeepCheckpoint(entry_, lease, &queue->row, row);
             // An older build counts the attempt, so its version's rules must too.
             const bool snoozes = command.nack().snooze() && entry_.version >= kApplyVersionOfSnoozes;
+            row->takes_late_ack = snoozes && entry_.version >= kApplyVersionOfLateAcks;
             if (snoozes) return Snooze(queue, lease.task_id(), row, command.nack());
             NoteProgress(lease, row);
             EndAttempt(queue, lease.task_id(), row,
@@ -108,6 +121,8 @@ void TaskMachine::Ack(const storage::v1::AckCommand& command, storage::v1::Lease
           return outcome->mutable_updates()->rbegin()->set_status(storage::v1::LEASE_STATUS_STALE);
         NoteTime(*queue, TaskPhase::kRan, row->leased_us);
         states_.Leave(queue, row);
+        if (row->last_end == LeaseEnd::kSnoozed) ++row->attempt;  // the snooze has undone it
+        if (row->died_in != 0) row->member_of = sets_.Rejoin(row->died_in);
         if (!IsOfFirstRelease(entry_.version)) row->worker_id = lease.worker_id();
         row->result = lease.result();
         if (entry_.version >= kApplyVersionOfResultProblems) row->result_problem = lease.result_problem();
@@ -128,7 +143,7 @@ void TaskMachine::CompleteTask(const storage::v1::CompleteCommand& command, stor
   TaskRow row;
   outcome->set_status(storage::v1::LEASE_STATUS_NOT_FOUND);
   if (queue == nullptr || !states_.Find(*queue, lease.task_id(), &row)) return;
-  outcome->set_status(Judge(row, lease, LeaseEnd::kAcked));
+  outcome->set_status(Judge(*queue, row, lease, LeaseEnd::kAcked));
   if (outcome->status() != storage::v1::LEASE_STATUS_OK && !entry_.Planted(PlantedBug::kCompletedTwice)) return;
   Enqueuer::Loads loads;
   loads[command.ack().queue()] = {.tasks = -1, .bytes = -static_cast<int64_t>(row.content_bytes)};
@@ -159,7 +174,7 @@ void TaskMachine::UpdateEach(const List& command, LeaseEnd end, const Act& act,
       update->set_status(storage::v1::LEASE_STATUS_NOT_FOUND);
       continue;
     }
-    update->set_status(Judge(row, lease, end));
+    update->set_status(Judge(*queue, row, lease, end));
     if constexpr (std::is_same_v<List, storage::v1::ReleaseCommand>) {
       const bool ok = update->status() == storage::v1::LEASE_STATUS_OK;
       const bool held = ok && !command.by_holder() && !leases_.ReachedNobody(*queue, row, command.delivery());
@@ -174,10 +189,13 @@ void TaskMachine::UpdateEach(const List& command, LeaseEnd end, const Act& act,
   }
 }
 
-LeaseStatus TaskMachine::Judge(const TaskRow& row, const storage::v1::Lease& lease, LeaseEnd end) const {
+LeaseStatus TaskMachine::Judge(const CachedQueue& queue, const TaskRow& row, const storage::v1::Lease& lease,
+                               LeaseEnd end) const {
   const bool leased = row.state == TaskState::kLeased;
   if (leased && Matches(lease, row)) return storage::v1::LEASE_STATUS_OK;
   if (leased && end == LeaseEnd::kAcked && entry_.Planted(PlantedBug::kStaleLeaseTokenAccepted))
+    return storage::v1::LEASE_STATUS_OK;
+  if (end == LeaseEnd::kAcked && IsLateAck(ledger_.table(), queue.row.number, lease, row))
     return storage::v1::LEASE_STATUS_OK;
   return EndedBefore(lease, row, end) ? storage::v1::LEASE_STATUS_ALREADY_DONE : storage::v1::LEASE_STATUS_STALE;
 }

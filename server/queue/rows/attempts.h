@@ -25,7 +25,7 @@ struct TaskPlace {
 
 // False if a task that ends in this way is sure to have none. An acked task has some only if this was not its first.
 inline bool MayHaveAttempts(const TaskRow& row, LeaseEnd end) {
-  return row.attempt > (end == LeaseEnd::kAcked ? 1U : 0U) || row.last_end == LeaseEnd::kExpired;
+  return row.attempt > (end == LeaseEnd::kAcked ? 1U : 0U) || row.last_end == LeaseEnd::kExpired || row.takes_late_ack;
 }
 
 // Empty if it has none. The result has views into `bytes`.

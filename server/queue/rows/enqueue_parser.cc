@@ -141,6 +141,12 @@ bool ReadTask(std::string_view in, EnqueueView* view) {
       case Tag(13, kVarint):
         task.max_delay_us = static_cast<int64_t>(reader->Varint());
         return;
+      case Tag(14, kFixed32):
+        task.request = reader->Fixed32();
+        return;
+      case Tag(15, kBytes):
+        task.webhook_id = reader->Text();
+        return;
       default:
         reader->Fail();
     }
@@ -167,6 +173,10 @@ NewTasks ReadNewTask(std::string_view in) {
     const uint64_t tag = reader.Varint();
     if ((tag & 7) == kBytes) {
       reader.Bytes();
+      continue;
+    }
+    if ((tag & 7) == kFixed32) {
+      reader.Fixed32();
       continue;
     }
     const auto value = static_cast<int64_t>(reader.Varint());
@@ -263,7 +273,9 @@ void ViewEnqueue(const storage::v1::EnqueueCommand& command, EnqueueView* view) 
                            .set = task.set(),
                            .trace = {.parent = task.traceparent(), .state = task.tracestate()},
                            .replace_key = task.replace_key(),
-                           .max_delay_us = task.max_delay_us()});
+                           .max_delay_us = task.max_delay_us(),
+                           .request = task.request(),
+                           .webhook_id = task.webhook_id()});
     for (const storage::v1::Header& header : task.headers()) view->headers.push_back({header.name(), header.value()});
   }
 }

@@ -45,6 +45,8 @@ struct TaskToAddView {
   TraceView trace = {};
   std::string_view replace_key = {};
   int64_t max_delay_us = 0;
+  uint32_t request = 0;
+  std::string_view webhook_id = {};
   const TaskRow* redriven = nullptr;  // what it was in another queue; not a field of commands
 };
 

@@ -119,6 +119,22 @@ LaneRow LaneOf(const Table& table, const TaskRow& row, std::string* bytes) {
   return DecodeLane(*bytes);
 }
 
+// A lease from before kApplyVersionOfHeldKeys has no row of kind kRunning, but is its key's newest delivery. Both rows
+// have a number and then the task's id.
+std::optional<TaskRow> FindRunning(const Table& table, const QueueRow& queue, std::string_view replace_key) {
+  std::string key;
+  std::string value;
+  std::string bytes;
+  for (const RowKind kind : {RowKind::kRunning, RowKind::kDelivered}) {
+    if (!table.Get(NameKey(kind, queue.number, replace_key, &key), &value)) continue;
+    RowReader reader(value);
+    reader.Varint();
+    TaskRow row;
+    if (FindTask(table, queue, reader.rest(), &key, &bytes, &row) && row.state == TaskState::kLeased) return row;
+  }
+  return std::nullopt;
+}
+
 std::string FindSetName(const Table& table, uint64_t set) {
   std::string key;
   std::string bytes;

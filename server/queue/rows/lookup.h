@@ -42,6 +42,9 @@ std::string FindTaskId(const Table& table, uint32_t queue, uint64_t sequence);
 std::string_view FindContent(const Table& table, uint32_t queue, const TaskRow& row, std::string* key,
                              std::string* bytes);
 
+// The task with this replace key that is leased, if there is one. The row has no valid views.
+std::optional<TaskRow> FindRunning(const Table& table, const QueueRow& queue, std::string_view replace_key);
+
 // The name of the set with this number; empty if that is 0, or the set is gone.
 std::string FindSetName(const Table& table, uint64_t set);
 

@@ -44,7 +44,8 @@ struct CachedQueue {
   std::vector<std::string> removed;      // earlier, with all other tasks of the queue
   std::vector<std::string> outcomes;
   std::vector<std::string> refused;
-  uint64_t history_credit = 0;  // how many old tasks this entry may take out of the history, for those that it added
+  std::vector<std::string> calls;  // names of rows of kind kCall
+  uint64_t history_credit = 0;     // how many old tasks this entry may take out of the history, for those that it added
 };
 
 // The duration of the leases that a LeaseCommand or ExtendCommand asks for.

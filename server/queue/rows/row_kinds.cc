@@ -171,6 +171,10 @@ constexpr RowTraits DescribeKind(RowKind kind) {
     case RowKind::kGroupDue:      return {kTime,   kScanned, kOnce,  kYes, HasNoTimes,    "groups"};
     case RowKind::kReplaceable:   return {kNumber, kByKey,   kOnce,  kYes, HasNoTimes,    "tasks"};
     case RowKind::kDelivered:     return {kNumber, kByKey,   kOften, kYes, HasNoTimes,    "tasks"};
+    case RowKind::kRunning:       return {kNumber, kByKey,   kOften, kYes, HasNoTimes,    "leases"};
+    case RowKind::kHeld:          return {kNumber, kScanned, kOnce,  kYes, HasNoTimes,    "tasks"};
+    case RowKind::kCall:          return {kNumber, kByKey,   kOften, kYes, HasNoTimes,    kCalls};
+    case RowKind::kReusedId:      return {kNumber, kScanned, kOften, kYes, HasNoTimes,    kCalls};
     case RowKind::kRotation:      return {kNumber, kScanned, kOnce,  kYes, HasNoTimes,    "tasks"};
     case RowKind::kStackTrace:    return {kNumber, kByKey,   kOnce,  kYes, HasNoTimes,    "tasks"};
     case RowKind::kKept:          return {kNumber, kScanned, kOnce,  kYes, ShiftKept,     "ended tasks"};

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server/queue/apply_version.h"
+#include "server/queue/rows/task_tail.h"
 
 namespace fila::queue {
 namespace {
@@ -45,7 +46,7 @@ bool HasRareFields(const TaskRow& row) {
   return row.snoozes != 0 || !row.replace_key.empty() || row.failed_in != 0 || HasFormat8Fields(row);
 }
 
-// The fields of format 6 and later come last, and only if one is set.
+// The fields of formats 6 to 10 come last, and only if one is set.
 bool HasNewerFields(const TaskRow& row) {
   return row.time_limit_us != 0 || row.at_time_limit || row.suspicion != Suspicion::kNone ||
          !row.result_problem.empty() || row.member_of != 0 || row.follow_up_of != 0 || row.progress.has_value() ||
@@ -129,6 +130,50 @@ void ReadNewerFields(RowReader* reader, TaskRow* row) {
   row->max_delay_us = static_cast<int64_t>(reader->Varint());
   row->outrun_by = reader->String();
   if (!reader->empty()) row->revoke_key = reader->String();
+}
+
+// The state has only two bits. kEnded and kDead share a value: the task is ended if it was acked or cancelled, else it
+// is dead.
+void WriteOlderFields(const TaskRow& row, std::string* out) {
+  const TaskState state = std::min(row.state, TaskState::kEnded);
+  const bool ordered = row.lane != 0 || row.expires_us != 0;
+  RowWriter writer(out);
+  writer.Byte(static_cast<uint8_t>(static_cast<unsigned>(state) | static_cast<unsigned>(row.last_end) << 2 |
+                                   (row.in_line ? 0x20U : 0U) | (row.apart ? 0x40U : 0U) | (ordered ? 0x80U : 0U)));
+  if (ordered) {
+    writer.Varint(row.lane);
+    writer.Varint(static_cast<uint64_t>(row.expires_us));
+  }
+  writer.Fixed64(row.content_hash);
+  writer.BigEndian32(row.call);
+  writer.Varint(row.epoch.round);
+  writer.Varint(ToInt(row.epoch.node));
+  writer.Varint(row.index);
+  writer.Varint(static_cast<uint64_t>(row.enqueued_us));
+  writer.Varint(row.sequence);
+  writer.Varint(row.content_bytes);
+  writer.Varint(row.attempt);
+  // A task that was never leased or delayed needs no more fields.
+  const bool newer = HasNewerFields(row);
+  if (row.token == 0 && row.due_us == 0 && !newer) return;
+  writer.Varint(row.token);
+  writer.Varint(static_cast<uint64_t>(row.due_us));
+  writer.String(row.worker_id);
+  writer.String(row.state == TaskState::kEnded ? row.result : row.request_id);
+  if (row.state == TaskState::kLeased) {
+    writer.Varint(static_cast<uint64_t>(row.due_us - row.leased_us));
+    writer.Varint(row.extended.size());
+    for (const uint32_t call : row.extended) writer.BigEndian32(call);
+  }
+  if (row.attempts_forgiven == 0 && row.nacked.empty() && row.released.empty() && !newer) return;
+  writer.Varint(row.attempts_forgiven);
+  WriteTokens(row.nacked, &writer);
+  if (row.released.empty() && !newer) return;
+  writer.Varint(0);
+  WriteTokens(row.released, &writer);
+  if (!newer) return;
+  writer.Varint(0);
+  WriteNewerFields(row, &writer);
 }
 
 }  // namespace
@@ -238,53 +283,16 @@ Configuration DecodeConfiguration(std::string_view bytes) {
   return row;
 }
 
-// The state has only two bits. kEnded and kDead share a value: the task is ended if it was acked or cancelled, else it
-// is dead.
 void Encode(const TaskRow& row, std::string* out) {
-  const TaskState state = std::min(row.state, TaskState::kEnded);
-  const bool ordered = row.lane != 0 || row.expires_us != 0;
-  RowWriter writer(out);
-  writer.Byte(static_cast<uint8_t>(static_cast<unsigned>(state) | static_cast<unsigned>(row.last_end) << 2 |
-                                   (row.in_line ? 0x20U : 0U) | (row.apart ? 0x40U : 0U) | (ordered ? 0x80U : 0U)));
-  if (ordered) {
-    writer.Varint(row.lane);
-    writer.Varint(static_cast<uint64_t>(row.expires_us));
-  }
-  writer.Fixed64(row.content_hash);
-  writer.BigEndian32(row.call);
-  writer.Varint(row.epoch.round);
-  writer.Varint(ToInt(row.epoch.node));
-  writer.Varint(row.index);
-  writer.Varint(static_cast<uint64_t>(row.enqueued_us));
-  writer.Varint(row.sequence);
-  writer.Varint(row.content_bytes);
-  writer.Varint(row.attempt);
-  // A task that was never leased or delayed needs no more fields.
-  const bool newer = HasNewerFields(row);
-  if (row.token == 0 && row.due_us == 0 && !newer) return;
-  writer.Varint(row.token);
-  writer.Varint(static_cast<uint64_t>(row.due_us));
-  writer.String(row.worker_id);
-  writer.String(row.state == TaskState::kEnded ? row.result : row.request_id);
-  if (row.state == TaskState::kLeased) {
-    writer.Varint(static_cast<uint64_t>(row.due_us - row.leased_us));
-    writer.Varint(row.extended.size());
-    for (const uint32_t call : row.extended) writer.BigEndian32(call);
-  }
-  if (row.attempts_forgiven == 0 && row.nacked.empty() && row.released.empty() && !newer) return;
-  writer.Varint(row.attempts_forgiven);
-  WriteTokens(row.nacked, &writer);
-  if (row.released.empty() && !newer) return;
-  writer.Varint(0);
-  WriteTokens(row.released, &writer);
-  if (!newer) return;
-  writer.Varint(0);
-  WriteNewerFields(row, &writer);
+  if (!HasTail(row)) return WriteOlderFields(row, out);
+  out->push_back(kHasTail);
+  WriteOlderFields(row, out);
+  AppendTail(row, out);
 }
 
 TaskRow DecodeTask(std::string_view bytes) {
-  RowReader reader(bytes);
   TaskRow row;
+  RowReader reader(TakeTail(bytes, &row));
   const unsigned flags = reader.Byte();
   row.state = static_cast<TaskState>(flags & 3U);
   row.last_end = static_cast<LeaseEnd>(flags >> 2 & 7U);

@@ -35,7 +35,9 @@
 //   g queue group            a group that has settings of its own, is snoozed, or has used some of its rate
 //   h look-time queue group  when such a group opens, or may be forgotten
 //   k queue key              the task that a new one with this key replaces
-//   j queue key              the newest task with this key that was delivered, until it ends or dies
+//   j queue key              the newest task with this key that was delivered, until it ends
+//   m queue key              the task with this key that is leased
+//   p queue key sequence     a task that waits for that lease to end
 //   l key revoked queue id   a task that has a revoke key and has not ended (revocation_rows.h)
 //   v scope/key              a key that was revoked. With only a scope: how many were
 //   o scope/ slot            the newest revoked keys of a scope, in a ring
@@ -52,6 +54,8 @@
 //   O                        how far a snapshot is restored
 //   B queue request          the outcome of a redrive or purge, for repeats; without a queue: of a schedule or set
 //   Y queue task-id          the call whose task was refused. Without a queue: a call and the set that refused it
+//   b queue task-id call     a call that has met this id, and the task that it met. Not for the call in the task's row
+//   x queue task-id          how many rows of kind X name earlier tasks with this id
 //   X end-of-window unique   ended tasks, outcomes or refusals to forget; or a temporary queue or a history to look at
 //   U queue worker request   the leases that a request got
 //   V queue worker request   how many of these are live, and what became of the responses
@@ -122,6 +126,10 @@ enum class RowKind : char {
   kRevokedRing = 'o',
   kClock = 't',
   kRetrying = 'e',
+  kRunning = 'm',
+  kHeld = 'p',
+  kCall = 'b',
+  kReusedId = 'x',
 };
 
 // How many of a task's newest attempts are remembered, and how much of a nack's reason. This keeps the row below 16 KB.
@@ -168,11 +176,12 @@ inline bool IsDeletedQueue(std::string_view name) { return !name.empty() && name
 // For kQueueName, kSettings, kLane and kSweep.
 std::string_view NumberKey(RowKind kind, uint32_t queue, std::string* key);
 std::string_view LaneNameKey(uint32_t lanes, uint32_t priority, std::string_view group, std::string* key);
-// For kTask, kOutcome, kRefusal, kGroup, kReplaceable and kDelivered.
+// For kTask, kOutcome, kRefusal, kCall, kReusedId, kGroup, kReplaceable, kDelivered and kRunning.
 std::string_view NameKey(RowKind kind, uint32_t queue, std::string_view name, std::string* key);
 std::string_view TaskKey(uint32_t queue, std::string_view task_id, std::string* key);
 // For kLine, kReturned, kRotation, kLater, kContent, kAttempts and kDead.
 std::string_view SequenceKey(RowKind kind, uint32_t queue, uint64_t sequence, std::string* key);
+std::string_view HeldKey(uint32_t queue, std::string_view replace_key, uint64_t sequence, std::string* key);
 std::string_view TurnKey(uint32_t lanes, uint32_t priority, uint64_t turn, std::string* key);
 // For kLeaseDue, kDelayDue, kExpiryDue, kForgetDue and kTickDue.
 std::string_view DueKey(RowKind kind, int64_t due_us, uint64_t unique, std::string* key);
@@ -339,7 +348,7 @@ struct LaneRow {
   uint64_t tasks = 0;  // that have not ended
   uint64_t ready = 0;
   uint64_t ready_from = kNoSequence;  // none of them is below this
-  uint64_t busy = 0;                  // tasks that are leased, will be retried later, or are suspects
+  uint64_t busy = 0;                  // tasks that are leased, held or suspects, or will be retried later
   uint64_t suspects = 0;              // that are ready; `busy` counts them, not `ready`
   LaneTurn turn = {};
   std::string_view group;
@@ -413,6 +422,13 @@ struct TaskRow {
   int64_t skipped_us = 0;          // leased: what catch-ups had skipped since `leased_us` when the deadline was set
   std::string checkpoint;          // until it ends
   uint64_t checkpoint_number = 0;  // leased: the highest that its worker has sent
+  // These are in the row's tail (task_tail.h), as any new field should be.
+  uint32_t request = 0;         // the hash of the request id of `call`; 0: it had none
+  int64_t first_delay_us = 0;   // from when it was added until it was first due; until it ends
+  bool takes_late_ack = false;  // its last lease has expired or was nacked, and an ack with that token still counts
+  uint64_t died_in = 0;         // dead: the set that counts it as done after such an ack
+  bool held = false;            // delayed: only until the task that is leased with its key is done
+  std::string webhook_id;       // until it ends
   // Views into the decoded bytes, or into the command.
   std::string_view worker_id;       // leased: who has it; ended: who acked it by name
   std::string_view request_id;      // leased
@@ -427,6 +443,8 @@ struct TaskRow {
 };
 // Whether a delayed task failed or was snoozed before, and was not redriven since.
 inline bool IsRetry(const TaskRow& row) { return row.token != 0 && row.last_end != LeaseEnd::kNone; }
+// Whether the other tasks of an ordered group wait for this delayed one.
+inline bool HoldsUpGroup(const TaskRow& row) { return IsRetry(row) || row.held; }
 // What users see as "retrying": it has failed since it was added or redriven, goes on, and is not snoozed.
 inline bool IsRetriedAfterFailure(const TaskRow& row) {
   if (row.state == TaskState::kEnded || row.state == TaskState::kDead || row.last_end == LeaseEnd::kSnoozed)

@@ -47,8 +47,13 @@ storage::v1::WarningKind WarningOfDuplicate(const Table& table, const TaskToAddV
   return differs ? storage::v1::WARNING_KIND_OPTIONS_IGNORED : WarningOfAdded(first);
 }
 
-storage::v1::WarningKind WarningOfPlanned(const storage::v1::EnqueueCommand& command, QueueCache* queues) {
-  if (command.tasks().empty()) return kNoWarning;
+storage::v1::WarningKind WarningOfRedriven(const Table& table, const TaskToAddView& task, const TaskRow& row) {
+  return HasOtherOptions(table, task, row) ? storage::v1::WARNING_KIND_OPTIONS_IGNORED : WarningOfAdded(row);
+}
+
+storage::v1::WarningKind WarningOfPlanned(const storage::v1::EnqueueCommand& command, QueueCache* queues,
+                                          uint32_t apply_version) {
+  if (command.tasks().empty() || apply_version >= kApplyVersionOfTtlFromDue) return kNoWarning;
   const storage::v1::TaskToAdd& task = command.tasks(0);
   const CachedQueue* queue = queues->Find(command.queue());
   TaskRow row;  // as if it were added at time 0

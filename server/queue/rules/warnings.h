@@ -19,7 +19,8 @@ inline constexpr storage::v1::WarningKind kNoWarning = storage::v1::WARNING_KIND
 
 // For a task that the call has added.
 inline storage::v1::WarningKind WarningOfAdded(const TaskRow& row) {
-  const bool too_late = row.state == TaskState::kDelayed && row.expires_us != 0 && row.expires_us <= row.due_us;
+  const bool too_late =
+      row.state == TaskState::kDelayed && !row.held && row.expires_us != 0 && row.expires_us <= row.due_us;
   return too_late ? storage::v1::WARNING_KIND_EXPIRES_BEFORE_DUE : kNoWarning;
 }
 
@@ -27,8 +28,12 @@ inline storage::v1::WarningKind WarningOfAdded(const TaskRow& row) {
 storage::v1::WarningKind WarningOfDuplicate(const Table& table, const TaskToAddView& task, const TaskRow& first,
                                             int64_t now_us, uint32_t apply_version);
 
+// For `task`, which has redriven the dead letter `row`.
+storage::v1::WarningKind WarningOfRedriven(const Table& table, const TaskToAddView& task, const TaskRow& row);
+
 // For the task that a schedule or a set will add.
-storage::v1::WarningKind WarningOfPlanned(const storage::v1::EnqueueCommand& command, QueueCache* queues);
+storage::v1::WarningKind WarningOfPlanned(const storage::v1::EnqueueCommand& command, QueueCache* queues,
+                                          uint32_t apply_version);
 
 }  // namespace fila::queue
 

@@ -121,7 +121,7 @@ void Holders::NameRetries(uint32_t number, const LaneRow& lane, uint64_t retries
   TaskRow row;
   const bool is_there = retries == 1 && !task_id.empty() &&
                         FindTask(view_->table(), queue, task_id, &key, &bytes, &row) && row.lane == number &&
-                        row.state == TaskState::kDelayed && IsRetry(row);
+                        row.state == TaskState::kDelayed && HoldsUpGroup(row);
   Name(is_there ? std::vector<uint64_t>{row.sequence} : DueFirst().retries[number], hold);
 }
 
@@ -156,7 +156,7 @@ Holders::Delayed& Holders::DueFirst() {
     if (name.queue == queue.number && FindTask(view_->table(), queue, name.task_id, &key, &bytes, &row) &&
         row.state == TaskState::kDelayed) {
       delayed.oldest = std::min(delayed.oldest, row.sequence);
-      if (IsRetry(row)) delayed.retries[row.lane].push_back(row.sequence);
+      if (HoldsUpGroup(row)) delayed.retries[row.lane].push_back(row.sequence);
     }
     return ++seen < kWaitersSeenMax;
   });

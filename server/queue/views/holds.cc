@@ -58,7 +58,7 @@ class Explainer {
     const bool suspect = row.suspicion != Suspicion::kNone;
     if (rules_.IsPaused(queue_)) add(HoldOf(Hold::KIND_PAUSE));
     if (HasOutgrownDisk(queue_.row)) add(HoldOf(Hold::KIND_DISK_LOW));
-    if (!ready) add(HoldOf(KindOfDelay(row), 0, row.due_us));
+    if (!ready) add(row.held ? ByKey(row) : HoldOf(KindOfDelay(row), 0, row.due_us));
     Lane& lane = LaneOf(row.lane);
     for (const Hold& hold : lane.closed_by) {
       if (hold.until_us() == 0 || hold.until_us() >= row.due_us) add(hold);
@@ -105,6 +105,13 @@ class Explainer {
                        &lane.ahead.emplace(HoldOf(Hold::KIND_PRIORITY, other.priority)));
     }
     return lane;
+  }
+
+  Hold ByKey(const TaskRow& row) {
+    Hold hold = HoldOf(Hold::KIND_KEY);
+    const std::optional<TaskRow> running = FindRunning(view_->table(), queue_.row, row.replace_key);
+    if (running.has_value()) holders_.AddTask(running->sequence, &hold);
+    return hold;
   }
 
   std::optional<Hold> ByGroup(const TaskRow& row, Lane& lane) {
@@ -205,7 +212,7 @@ class Explainer {
   std::optional<Hold> top_priority_;
 };
 
-// What Explainer needs of a task that was never leased. That saves looking up most tasks of a list.
+// What Explainer needs of a task that was never leased and has no key. That saves looking up most tasks of a list.
 TaskRow RowOfNewTask(const TaskDetails& task, DeliveryView* view) {
   TaskRow row;
   row.state = task.state() == storage::v1::TASK_STATE_READY ? TaskState::kReady : TaskState::kDelayed;
@@ -247,7 +254,8 @@ void AddHolds(const Table& table, const Holdings& holdings, std::string_view que
     }
     if (!explainer.has_value()) explainer.emplace(&view, holders_max, bug);
     TaskRow row;
-    if (task.token() == 0 || !FindTask(view.table(), view.queue().row, task.task_id(), &key, &bytes, &row)) {
+    const bool is_new = task.token() == 0 && task.replace_key().empty();
+    if (is_new || !FindTask(view.table(), view.queue().row, task.task_id(), &key, &bytes, &row)) {
       row = RowOfNewTask(task, &view);
     }
     explainer->Explain(row, &task);

@@ -109,6 +109,7 @@ void FillTask(const Table& table, std::string_view task_id, const TaskRow& row, 
   task->set_retrying(IsRetriedAfterFailure(row));
   if (row.snoozes != 0 && row.state != TaskState::kEnded) task->set_snooze_reason(row.snooze_reason);
   if (!row.replace_key.empty()) task->set_replace_key(row.replace_key);
+  if (!row.webhook_id.empty()) task->set_webhook_id(row.webhook_id);
   if (row.state != TaskState::kEnded) task->set_set(FindSetName(table, row.member_of));
   if (row.state != TaskState::kLeased) return;
   task->set_worker_id(row.worker_id.data(), row.worker_id.size());

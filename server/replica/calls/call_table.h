@@ -49,6 +49,7 @@ struct WriteCall {
 struct DequeueCall {
   storage::v1::LeaseCommand lease;
   bool may_repeat = false;      // an earlier attempt may have leases already: look for them
+  bool withheld = false;        // it has got leases before that were too old to deliver
   uint64_t asked_in_round = 0;  // the ClientCalls::serving_round_ in which it counts as asked; 0: it does not
   // The leader knows all tasks that were ready when it admitted the call, once it has applied `commit` and a quorum has
   // answered so many read rounds.

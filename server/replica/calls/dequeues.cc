@@ -14,16 +14,18 @@ std::string LeaseBytes(const storage::v1::LeaseCommand& lease) {
   return command.SerializeAsString();
 }
 
-// Whether half of a lease is gone. A worker counts from when it gets the lease, and would extend it too late. But
-// nobody else gets a last attempt, and the worker may already have the leases of a repeat.
-bool AreTooOld(const storage::v1::LeaseOutcome& leases, const Protocol& protocol, absl::Time now) {
-  const auto is_half_gone = [&](const storage::v1::LeasedTaskOutcome& task) {
+// Whether half of a lease is gone. A worker counts from when it gets the lease, and would extend it too late.
+//
+// If the next leases are that old too, the disk is slow and trying again is no use. So those need only have a tenth left.
+// A repeat may get the same leases again, because an earlier answer has reached the worker.
+bool AreTooOld(const storage::v1::LeaseOutcome& leases, const DequeueCall& dequeue, const Protocol& protocol,
+               absl::Time now) {
+  if (dequeue.withheld && leases.delivery() > 0) return false;
+  return std::ranges::any_of(leases.tasks(), [&](const storage::v1::LeasedTaskOutcome& task) {
     const int64_t lease_us = task.lease_duration_us();
     const int64_t whole_us = task.time_limit_us() > 0 ? std::min(lease_us, task.time_limit_us()) : lease_us;
-    return protocol.AtClusterTime(task.deadline_us() - whole_us / 2) <= now;
-  };
-  return leases.delivery() == 0 && std::ranges::any_of(leases.tasks(), is_half_gone) &&
-         std::ranges::none_of(leases.tasks(), &storage::v1::LeasedTaskOutcome::last_attempt);
+    return protocol.AtClusterTime(task.deadline_us() - whole_us / (dequeue.withheld ? 10 : 2)) <= now;
+  });
 }
 
 }  // namespace
@@ -95,14 +97,19 @@ void ClientCalls::NoLongerAsked(Call& call) {
 
 void ClientCalls::FinishDequeue(Call& call, storage::v1::CommandResult& result, const queue::Hints& hints) {
   const std::string& queue = call.dequeue()->lease.queue();
-  const bool after_outage = call.dequeue()->asked_in_round != serving_round_;
+  // Unless this node has led all along, a lease may expire before its release. A last attempt would then die unseen. It
+  // is better delivered late: nobody else gets it, and its ack still counts.
+  const bool spared = call.dequeue()->asked_in_round == serving_round_ && protocol_.standing().spares_leases;
+  const bool may_withhold =
+      spared || std::ranges::none_of(result.lease().tasks(), &storage::v1::LeasedTaskOutcome::last_attempt);
   NoLongerAsked(call);
-  if (after_outage && !call.cancelled && AreTooOld(result.lease(), protocol_, now_.monotonic)) {
+  if (may_withhold && !call.cancelled && AreTooOld(result.lease(), *call.dequeue(), protocol_, now_.monotonic)) {
     Release(result.lease());
     // An empty answer would say that no task is ready. So the call begins again, after the release.
     if (stopping_) return Answer(call, Ended(CallEnd::kLeaderLost));
     Call again = call;
     again.dequeue()->may_repeat = true;
+    again.dequeue()->withheld = true;
     calls_.Erase(call);
     calls_.Add(std::move(again));
     return;
@@ -122,7 +129,7 @@ void ClientCalls::FinishDequeue(Call& call, storage::v1::CommandResult& result, 
                        [](const queue::ReadyCount& one, const std::string& of) { return one.queue < of; });
   const bool hinted = hint != hints.ready.end() && hint->queue == queue;
   if (!hinted) supply_.NoteNoneReady(queue);
-  // The state machine names the queue if it found tasks. So these were all too late: try again.
+  // The state machine names the queue if it found tasks. So these were all too late, or held for their keys: try again.
   const bool only_late = !result.lease().queue().empty();
   const bool in_time = call.deadline > now_.monotonic && !call.cancelled && !stopping_;
   if (hinted && hint->ready > 0 && only_late && in_time && protocol_.standing().serves()) {

@@ -34,6 +34,7 @@ struct Standing {
   // Until the task state keeps its version, a leader of 0.6.0 follows older rules while it has never heard some node.
   // It would confirm what those ignore, such as a checkpoint. So the commands of this node's clients wait.
   bool old_rules = false;
+  bool spares_leases = false;  // the task state has the rules of stall_watch.h
 
   bool serves() const { return leads && leader->serving; }
   // Follows a leader that serves.

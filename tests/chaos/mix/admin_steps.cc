@@ -57,7 +57,7 @@ void ARateIsRefunded(Story& s) {
   s.Call("EnqueueBatch", Tasks(3, kTaskFields));
   const Reply first = Take(s).Is("tasks.task_id tasks.priority tasks.no_reserve", "0 7 true");
   s.Call("Nack", Take(s, 3).Is("tasks.task_id", "1").Leases() + "not_begun: true").Settled("results.status", 1);
-  s.Call("Nack", first.Leases()).Settled("results.status", 1);
+  s.Call("Nack", first.Leases() + "delay {}").Settled("results.status", 1);
   Take(s, 3).Is("tasks.task_id", "0");
   Take(s, 3).Counts("tasks", 0);
 }
@@ -205,6 +205,11 @@ void Schedules(Story& s) {
   s.Call("RunSchedule", "name: '$q' task_id: 'now'").Is("receipt.task_id", "now");
   ExpectTaskFields(s, "$q", "now", "DELAYED");
   s.Call("CancelTasks", "selection { task_ids: 'now' }");
+  s.Refused("TASK_ID_ENDED", "Enqueue", "task { task_id: 'now' }");
+  for (const char* duplicate : {"false", "true"}) {
+    s.Call("RunSchedule", "name: '$q' task_id: 'now' request_id: 'again'").Is("receipt.duplicate", duplicate);
+    s.Call("CancelTasks", "selection { task_ids: 'now' }");
+  }
   FindInPages(s, "ListSchedules", "schedules.schedule.name");
   FindInPages(s, "ListQueues", "queues.queue");
   s.Refused("SCHEDULE_DIFFERS", "CreateSchedule", ticking);

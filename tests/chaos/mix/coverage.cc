@@ -35,6 +35,8 @@ constexpr auto kExemptions = std::to_array<Exemption>({
     {".CreateSchedule.schedule.task.set", "a schedule outlives any set"},
     {".CreateSchedule.schedule.task.traceparent", "ticks don't belong to their creator's trace"},
     {".CreateSchedule.schedule.task.tracestate", "ticks don't belong to their creator's trace"},
+    {".CreateSchedule.schedule.task.webhook_id", "each tick has its own"},
+    {".OpenSet.task.webhook_id", "only a task that existed before brings one"},
     {".task.queue", "only the tasks of a batch name their queues"},
     {".OpenSet.task.task_id", "the set chooses the id"},
     {".OpenSet.task.deliver_at", "nobody knows when the set finishes"},

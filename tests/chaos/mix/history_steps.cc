@@ -17,7 +17,7 @@ constexpr char kOfTaskFields[] =
 void EndedTasksAreKept(Story& s) {
   s.Call("CreateQueue", "settings { keep_done { seconds: 86400 } max_tasks: 3 }");
   s.Call("EnqueueBatch", Tasks(3, kTaskFields));
-  s.Call("Nack", Take(s).Leases() + "reason: 'no' stack_trace: 'at line 1'").Settled("results.status", 1);
+  s.Call("Nack", Take(s).Leases() + "delay {} reason: 'no' stack_trace: 'at line 1'").Settled("results.status", 1);
   s.Call("Ack", Take(s, 2).Leases()).Settled("results.status", 2);
   s.Call("CancelTasks", "selection { task_ids: '2' }").Is("cancelled", "1");
   const std::string both = "states: [TASK_STATE_ACKED, TASK_STATE_CANCELLED] ";

@@ -146,11 +146,12 @@ void ForbiddenFields(Story& s) {
   s.Refused("DELIVER_AT_NOT_ALLOWED", "CreateSchedule",
             "schedule { name: '$q' cron: '@daily' task { deliver_at { seconds: 1 } } }");
   s.Refused("SET_NOT_ALLOWED", "CreateSchedule", "schedule { name: '$q' cron: '@daily' task { set: 'a' } }");
-  for (const char* field :
-       {"traceparent: '00-11111111111111112222222222222222-3333333333333333-01'", "tracestate: 'a=b'"}) {
+  for (const char* field : {"traceparent: '00-11111111111111112222222222222222-3333333333333333-01'",
+                            "tracestate: 'a=b'", "webhook_id: 'a'"}) {
     Invalid(s, "CreateSchedule", StrCat("schedule { name: '$q' cron: '@daily' task { ", field, " } }"));
   }
-  for (const char* field : {"task_id: 'a'", "deliver_at { seconds: 1 }", "set: 'a' replace_key: 'k'"}) {
+  for (const char* field :
+       {"task_id: 'a'", "deliver_at { seconds: 1 }", "set: 'a' replace_key: 'k'", "webhook_id: 'a'"}) {
     Invalid(s, "OpenSet", StrCat("name: '$q' task { ", field, " }"));
   }
   s.Refused("STATES_NOT_ALLOWED", "ReleaseTasks", "selection { filter { states: TASK_STATE_LEASED } }");

@@ -66,9 +66,9 @@ void AnOlderTaskDoesNotRunAfterANewerOne(Story& s) {
   Add(s, "old", "replace_key: 'k'");
   const Reply old = Take(s).Is("tasks.task_id tasks.no_reserve", "old true");
   Add(s, "new", "replace_key: 'k'");
-  Take(s).Is("tasks.task_id", "new");
-  s.Call("Nack", old.Leases() + "snooze: true").Settled("results.status", 1);
   Take(s).Counts("tasks", 0);
+  s.Call("Nack", old.Leases() + "snooze: true").Settled("results.status", 1);
+  Take(s, 2).Is("tasks.task_id", "new");
   s.Call("WaitTask", "task_id: 'old'").Is("end replaced_by", "TASK_END_CANCELLED new");
   ExpectCounts(s, "0 1 0 0");
 }

@@ -60,8 +60,8 @@ void EveryWayToJoin(Story& s) {
   stream.Write("sequence: 1 tasks { task_id: 'streamed' set: '$q' }");
   stream.Close().Counts("results.result.error", 0);
   s.Call("GetTask", "task_id: 'streamed'").Is("task.set", s.Name());
-  s.Call("Enqueue", "task { task_id: 'outsider' delay { seconds: 86400 } ttl { seconds: 86400 } }")
-      .Is("receipt.warning.reason", "EXPIRES_BEFORE_DUE");
+  s.Refused("EXPIRES_BEFORE_DUE", "Enqueue", "task { delay { seconds: 86400 } ttl { seconds: 86400 } }");
+  Add(s, "outsider", "delay { seconds: 86400 }");
   s.Call("Enqueue", "task { task_id: 'outsider' set: '$q' }").Is("receipt.warning.reason", "ID_OUTSIDE_SET");
   s.Call("CancelTasks", "selection { task_ids: 'outsider' }");
   s.Call("Ack", Take(s).Leases()).Settled("results.status", 1);

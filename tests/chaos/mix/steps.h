@@ -37,10 +37,10 @@ std::vector<Step> ViewSteps();
 // These run after the faults, because a fault is aimed at the leader or at a follower.
 std::vector<Step> LeadershipSteps();
 
-// All fields of a task, except its id, its time of delivery, its set, its trace context and its key.
+// All fields of a task, except its id, its time of delivery, its set, its trace context, its key and its webhook id.
 inline constexpr char kTaskFields[] =
     " payload: 'a\\000\\377' headers { key: 'k' value: 'ü &=+' }"
-    " priority: 7 group: 'group/ü' ttl { seconds: 86400 } time_limit { seconds: 86400 } ";
+    " priority: 7 group: 'group/ü' ttl { seconds: 86400 } time_limit { seconds: 86400 } request_id: 'ü' ";
 
 // Checks that the queue has a task with kTaskFields.
 inline void ExpectTaskFields(Story& s, const std::string& queue, const std::string& id, const std::string& state,

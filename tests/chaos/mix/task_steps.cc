@@ -18,7 +18,7 @@ std::string Later(const std::string& id) {
   return StrCat(" { task_id: '", id, "-later'", kTaskFields, "delay { seconds: 3600 } } ");
 }
 std::string Due(const std::string& id) {
-  return StrCat(" { task_id: '", id, "-now'", kTaskFields, "deliver_at { seconds: 1 } } ");
+  return StrCat(" { task_id: '", id, "-now'", kTaskFields, "webhook_id: 'msg_1' deliver_at { seconds: 1 } } ");
 }
 
 void EveryWayToAdd(Story& s) {

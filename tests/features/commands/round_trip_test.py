@@ -157,7 +157,7 @@ class Story:
     def step_retry(self):
         later, now = yield [self.task(), self.task()]
         self.queue.settle("nack", later, delay=self.wait(RETRY_PERIODS))
-        self.queue.settle("nack", now)
+        self.queue.settle("nack", now, delay="0s")
 
     def step_snooze(self):
         alone, with_group = yield [self.task(), self.task(group=self.own_group())]

@@ -306,7 +306,8 @@ class Permissions(unittest.TestCase):
     def test_only_status_and_admin_reach_the_history_and_status_shows_no_content(self):
         self.call("queues", ROOT, {"queue": "other", "settings": {"keep_done": "3600s", "dedup_window": "1s"}})
         self.call("queues/other/tasks", ROOT, {"task_id": "kept", "payload_text": "hidden", "headers": {"a": "hidden"}})
-        for action, fields, result in (("nack", {"stack_trace": "hidden"}, {}), ("ack", {}, {"result_text": "42"})):
+        for action, fields, result in (("nack", {"stack_trace": "hidden", "delay": "0s"}, {}),
+                                       ("ack", {}, {"result_text": "42"})):
             [task] = self.call("queues/other/tasks:dequeue", ROOT, {"worker_id": "hidden"})[1]["tasks"]
             lease = {"task_id": "kept", "lease_token": task["lease_token"]} | result
             self.call(f"queues/other/tasks:{action}", ROOT, {"leases": [lease]} | fields)

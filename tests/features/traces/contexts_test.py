@@ -100,7 +100,7 @@ class Lifetime(unittest.TestCase):
             nodes.call(f"queues/{queue}/tasks:nack", {"leases": [lease_of(task)], **how})
             return task["attempt"], task["deferred"]
 
-        self.assertEqual(fail("a"), (1, False))
+        self.assertEqual(fail("a", delay="0s"), (1, False))
         nodes.kill(nodes.leader())
         self.assertEqual(fail("a", reject=True), (2, False))
         nodes.fila("dlq", "redrive", "--queue", "a", "--task-id", "7")

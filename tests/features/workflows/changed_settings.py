@@ -73,7 +73,7 @@ class ChangedSettings(Case):
         c.fill("past", ana=4)
         done, retried, dead, _ = c.lease("past")
         c.settle("ack", done)
-        c.settle("nack", retried)
+        c.settle("nack", retried, delay="0s")
         c.settle("nack", dead, reject=True)
         self.assertIn("has 3 tasks", self.update("past", "--max-tasks", "2"))
         self.assertIn("keep their window", self.update("past", "--dedup-window", "1h"))

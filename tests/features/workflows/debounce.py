@@ -39,21 +39,24 @@ class Debounce(Case):
         self.add("busy", "v1")
         [running] = c.lease("busy")
         self.add("busy", "v2")
-        c.settle("nack", running)
+        c.settle("nack", running, delay="0s")
         self.add("busy", "v3")
-        self.assertEqual([task["task_id"] for _ in range(3) for task in c.lease("busy", most=1)], ["v1", "v3"])
+        [retry] = c.lease("busy", most=1)
+        self.assertEqual((retry["task_id"], self.runs("busy")), ("v1", []))
+        c.settle("ack", retry)
+        self.assertEqual(self.runs("busy"), ["v3"])
 
     def test_a_late_repeat_replaces_nothing_even_after_the_dedup_window_and_a_failover(self) -> None:
         c = self.cluster
         c.fila("queue", "create", "late", "--dedup-window", "1s")
         self.add("late", "old")
         self.add("late", "new")
-        c.add("late", "plain", delay="3600s")
+        c.add("late", "plain", delay="3600s", request_id="r")
         c.fila("task", "cancel", "--queue", "late", "plain")
         killed = c.kill_leader()
         self.addCleanup(c.wait_ready)
         self.addCleanup(c.start, killed)
-        wait_until("the window is over", lambda: not c.add("late", "plain", delay="3600s")["duplicate"])
+        wait_until("the window is over", lambda: not c.add("late", "plain", delay="3600s", request_id="r")["duplicate"])
         self.assertIn("(ID_OF_CANCELLED_TASK)", self.add("late", "old"))
         self.assertEqual(self.runs("late"), ["new"])
 

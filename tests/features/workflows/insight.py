@@ -23,7 +23,7 @@ class Insight(Case):
         self.assertEqual(c.task("slow", "one")["progress"], {"done": "3", "total": "10", "note": "x" + "é" * 127})
         self.assertRegex(c.fila("task", "get", "--queue", "slow", "one"), r"\nprogress +3/10 xé+\n")
         self.assertRegex(c.fila("task", "list", "--queue", "slow"), r"worker +progress.*\none .* 3/10 xé+\b")
-        c.settle("nack", task)
+        c.settle("nack", task, delay="0s")
         c.lease("slow")
         c.call("queues/slow/tasks:extend", {"leases": [report]})
         self.assertNotIn("progress", c.task("slow", "one"))

@@ -35,7 +35,7 @@ class Limits(Case):
         c.fila("queue", "update", "late", "--max-leased-per-group", "3")
         self.assertEqual(c.json("queue", "stats", "late")[0]["settings"]["max_leased_per_group"], 3)
         self.assertEqual(c.lease("late"), [])
-        c.settle("nack", held[0])
+        c.settle("nack", held[0], delay="0s")
         self.assertEqual(by_group(c.lease("late")), {"ana": 1})
         c.fila("queue", "update", "late", "--max-leased-per-group", "0")
         self.assertEqual(by_group(c.lease("late")), {"ana": 7})

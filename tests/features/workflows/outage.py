@@ -157,7 +157,7 @@ class Outage(Case):
         [task] = wait_until("a tick", lambda: c.lease("pay", wait=5))
         self.out("schedule pause bill")
         expect("running")
-        c.settle("nack", task, reason=DOWN)
+        c.settle("nack", task, reason=DOWN, delay="0s")
         expect(f"retrying: {DOWN}")
         with fila.Client(c.servers, token_file=str(c.folder / "token")) as client:
             [bill] = client.list_schedules()

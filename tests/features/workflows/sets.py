@@ -36,7 +36,7 @@ class Sets(SetCase):
         c.settle("ack", *c.lease("small"))
         self.assertEqual(c.fila("set", "close", "album"), "closed: 1 pending, 2 done, 0 failed\n")
         waiting = self.start("set", "wait", "album")
-        c.settle("nack", *c.lease("large"))
+        c.settle("nack", *c.lease("large"), delay="0s")
         self.assertEqual(c.counts("album"), ("CLOSED", 1, 2, 0))
         self.assert_refused("QUEUE_NOT_FOUND", "queues/album-end")
         [last] = c.lease("large")

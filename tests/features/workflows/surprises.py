@@ -2,7 +2,7 @@
 
 import json
 
-from stage import Case
+from stage import Case, seconds_between
 
 
 class Surprises(Case):
@@ -23,44 +23,40 @@ class Surprises(Case):
         c.fila("queue", "pause", "mail")
         self.assertIn("(1 ready, 2 leased, ", self.said(drain, code=3))
 
-    def test_a_task_that_expires_before_it_is_due(self):
+    def refusal(self, words):
+        done = self.cluster.run(*words.split())
+        self.assertNotEqual(done.returncode, 0, words)
+        return done.stderr
+
+    def test_a_task_that_would_expire_before_it_is_due_is_refused(self):
         for options in "--delay 1h --ttl 1m", "--delay 1h --ttl 1h --count 3", "--delay 1d --ttl 1h --json":
-            self.assertEqual(self.said(f"enqueue --queue late {options} x").count("expire before it is due"), 1)
+            self.assertIn("expire before it is due", self.refusal(f"enqueue --queue late {options} x"))
         for options in "--delay 1m --ttl 1h", "--ttl 1m", "--delay 1h --ttl 1m --replace-key a --max-delay 9s":
             self.assertEqual(self.said(f"enqueue --queue late {options} x"), "", options)
         tomorrow = self.cluster.shell("date -u -d tomorrow +%FT%TZ").strip()
-        self.assertIn("expire before", self.said(f"enqueue --queue late --at {tomorrow} --ttl 1h x"))
+        self.assertIn("expire before", self.refusal(f"enqueue --queue late --at {tomorrow} --ttl 1h x"))
         self.assertEqual(self.said(f"enqueue --queue late --at {tomorrow} --ttl 2d x"), "")
         for command in "set open {} --queue late", "schedule create {} --every 1d --queue late":
-            self.assertIn("expire before", self.said(command.format("short") + " --delay 1h --ttl 1m x"))
+            self.assertIn("expire before", self.refusal(command.format("short") + " --delay 1h --ttl 1m x"))
             self.assertEqual(self.said(command.format("long") + " --delay 1m --ttl 1h x"), "")
 
-    def test_every_way_to_add_a_task_prints_the_warning_of_the_node_once(self):
+    def test_the_ttl_of_a_queue_starts_when_a_task_is_due_however_that_was_added(self):
         c = self.cluster
         c.fila("queue", "create", "brief", "--ttl", "1m")
         c.add("saved", "a", delay="3600s", payload_text="x")
         late = "--queue brief --delay 1h"
-        file = r'[schedules.filed]\nevery = "1d"\nqueue = "brief"\ndelay = "1h"'
-        for command, name in ((f"fila enqueue {late} --task-id one x", "task one"),
-                              (f"seq 50 | fila enqueue {late}", "task .*"),
-                              (f"fila set open brief {late}", "set brief"),
-                              (f"fila schedule create brief --every 1d {late}", "schedule brief"),
-                              ("fila schedule run brief", "task .*"),
-                              (f"printf '{file}' | fila apply -", "schedule filed"),
-                              ("fila task list --queue saved --json --payload | fila task import --queue brief",
-                               "task a")):
-            self.assertRegex(c.shell(f"{command} 2>&1 >/dev/null"), rf"\Afila: {name}: .*\(EXPIRES_BEFORE_DUE\)\n\Z")
+        for command in (f"fila enqueue {late} --task-id one x", f"seq 2 | fila enqueue {late}",
+                        f"fila set open brief {late}", "fila set close brief",
+                        f"fila schedule create brief --every 1d {late}", "fila schedule run brief",
+                        "fila task list --queue saved --json --payload | fila task import --queue brief"):
+            self.assertEqual(c.shell(f"{command} 2>&1 >/dev/null"), "", command)
+        tasks = [listed["task"] for listed in c.json("task", "list", "--queue", "brief")]
+        self.assertEqual([seconds_between(task["due_time"], task["expire_time"]) for task in tasks], [60] * 6)
 
-    def test_an_id_that_will_not_run_is_explained_once(self):
-        c = self.cluster
-        again = "enqueue --queue taken --task-id a x"
-        self.said(again)
-        c.shell("fila task list --queue taken --json --payload > taken.jsonl")
-        c.settle("nack", *c.lease("taken"), reject=True)
-        self.assertRegex(self.said(again), r"\Afila: task a: .*\(ID_OF_DEAD_TASK\)\n\Z")
-        self.said("task cancel --queue taken a")
-        self.assertRegex(self.said(again), r"\Afila: task a: .*\(ID_OF_CANCELLED_TASK\)\n\Z")
-        self.assertEqual(self.said(f"task import {c.folder}/taken.jsonl"), "", "its summary says it")
+    def test_a_repeat_with_other_options_is_explained_once(self):
+        self.said("enqueue --queue taken --task-id a x")
+        self.assertRegex(self.said("enqueue --queue taken --task-id a --priority 3 x"),
+                         r"\Afila: task a: .*\(OPTIONS_IGNORED\)\n\Z")
 
     def test_a_schedule_brings_a_deleted_queue_back(self):
         c = self.cluster

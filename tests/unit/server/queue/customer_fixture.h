@@ -47,6 +47,19 @@ class CustomerFixture : public MachineFixture {
     return command;
   }
   CommandResult Add(const std::vector<storage::v1::TaskToAdd>& tasks) { return RunOne(EnqueueTasks(tasks)); }
+  storage::v1::TaskDetails Details(const std::string& task_id) { return ReadTask(table_, "q", task_id)->tasks().at(0); }
+  void Cancel(const std::string& task_id) {
+    Command command;
+    command.mutable_cancel()->set_queue("q");
+    command.mutable_cancel()->add_tasks()->set_task_id(task_id);
+    command.mutable_cancel()->mutable_tasks(0)->set_place(Details(task_id).place());
+    Run({command});
+  }
+  void Purge() {
+    Command command;
+    command.mutable_purge_queue()->set_queue("q");
+    Run({command});
+  }
   void LimitGroups(uint32_t per_1000s, uint32_t burst) {
     Configure([=](auto* settings) {
       settings->set_group_deliveries_per_1000s(per_1000s);

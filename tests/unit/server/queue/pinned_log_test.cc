@@ -39,6 +39,7 @@ constexpr Pin kPins[] = {
     {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 0.4.0
     {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 0.5.0
     {9, 0x8c2bf3018a8aa72f, 0xe8fb0b13f9a8af37, 0xc9c7d410e257772b, 0xb91f578ef067eed9},  // 0.6.0
+    {10, 0, 0, 0, 0},
     {0, 0x389971cb1546cb60, 0x617d58baff2b596e, 0xaf46f118574aba34, 0x3773a120b4c3fe75},
 };
 static_assert(std::size(kPins) == kApplyVersion + 1, "each apply version needs a pin");
@@ -117,6 +118,7 @@ class PinnedNode {
     batch.set_apply_version(version_);
     if (version_ >= 6 && commands_.Below(20) == 0) batch.set_rows_max(20);
     if (version_ >= 9) batch.set_disk(static_cast<storage::v1::DiskLevel>(machine_->applied().index / 200 % 3));
+    if (version_ >= 10 && commands_.Below(20) == 0) batch.set_expire_before_us(now_us_ - kSecondUs);
     for (const Command& command : commands) {
       batch.add_commands(command.SerializeAsString());
       kinds.insert(command.kind_case());

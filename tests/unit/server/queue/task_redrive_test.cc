@@ -24,9 +24,6 @@ class TaskRedrive : public CustomerFixture {
     command.mutable_redrive()->mutable_task_ids()->Assign(task_ids.begin(), task_ids.end());
     return command;
   }
-  storage::v1::TaskDetails Details(const std::string& task_id) {
-    return ReadTask(table_, "q", task_id).value().tasks(0);
-  }
 };
 
 TEST_F(TaskRedrive, TasksThatKeptComingBackReturnToTheirPlaces) {

@@ -435,5 +435,33 @@ TEST_F(TaskSetTest, OlderRulesRefuseSetsAndAddMembersAsPlainTasks) {
   EXPECT_EQ(Read().name(), "");
 }
 
+TEST_F(TaskSetTest, ALateAckCountsInItsSetUnlessThatHasFinished) {
+  Run({Open(), Join({"a", "b"})});
+  Configure([](QueueSettings* settings) { settings->set_max_attempts(1); });
+  const LeaseOutcome both = Take(2);
+  Run({Nack("a", both.tasks(0).token()), Close(), Ack("a", both.tasks(0).token())});
+  EXPECT_THAT(Members(), ElementsAre(1, 1, 0));
+  Run({Nack("b", both.tasks(1).token())});
+  EXPECT_EQ(Status(Ack("b", both.tasks(1).token())), storage::v1::LEASE_STATUS_OK);
+  EXPECT_THAT(Members(), ElementsAre(0, 1, 1));
+  EXPECT_EQ(FollowUps(), 1U);
+}
+
+TEST_F(TaskSetTest, ItWaitsForADeadOrPurgedMemberThatANewCallBringsBack) {
+  const auto again = [this](const std::string& task_id) {
+    Command command = Join({task_id});
+    command.mutable_enqueue()->mutable_tasks(0)->set_request(++changes_);
+    return command;
+  };
+  Run({Open(), Join({"a"})});
+  Configure([](QueueSettings* settings) { settings->set_max_attempts(1); });
+  Run({Nack("a", TakeOne().token()), again("a")});
+  EXPECT_THAT(Members(), ElementsAre(1, 0, 0));
+  Run({Purge(), again("a"), Close()});
+  EXPECT_THAT(Members(), ElementsAre(1, 0, 1));
+  AckNext();
+  EXPECT_EQ(FollowUps(), 1U);
+}
+
 }  // namespace
 }  // namespace fila::queue::testing

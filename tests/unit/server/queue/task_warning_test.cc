@@ -31,13 +31,32 @@ TEST_F(TaskWarning, ATtlEndsBeforeTheTaskIsDue) {
   EXPECT_EQ(Warned(Timed("a", 60, 90)), "OPTIONS_IGNORED");
   EXPECT_EQ(Warned(Timed("b", 60, 61)), "");
   Configure([](auto* settings) { settings->set_default_ttl_us(30 * kSecondUs); });
-  EXPECT_EQ(Warned(Timed("c", 60)), "EXPIRES_BEFORE_DUE");
+  EXPECT_EQ(Warned(Timed("c", 60)), "");
   EXPECT_EQ(Warned(Timed("d", 60, 90)), "");
   EXPECT_EQ(Warned(Keyed(Timed("e", 60), 9 * kSecondUs)), "");
   EXPECT_EQ(Warned(Keyed(Timed("f", 60))), "") << "its series has a max_delay";
 }
 
-TEST_F(TaskWarning, SoDoesThatOfAScheduleOrASetAlsoInARepeat) {
+TEST_F(TaskWarning, AQueuesTtlCountsFromTheFirstDueTimeAlsoWhenItChanges) {
+  Add({Timed("before", 100)});
+  Command ttl;
+  ttl.mutable_configure_queue()->set_queue("q");
+  ttl.mutable_configure_queue()->set_apply_to_existing(true);
+  ttl.mutable_configure_queue()->mutable_settings()->set_default_ttl_us(30 * kSecondUs);
+  Run({ttl});
+  Add({Timed("after", 100), Timed("own", 100, 110)});
+  Pass(100 * kSecondUs);
+  for (const char* id : {"before", "after"}) EXPECT_EQ(Details(id).expires_us(), now_us_ + 30 * kSecondUs) << id;
+  Run({Nack("before", TakeOne().token(), 5 * kSecondUs)});
+  ttl.mutable_configure_queue()->set_call(1);
+  ttl.mutable_configure_queue()->mutable_settings()->set_default_ttl_us(20 * kSecondUs);
+  Run({ttl});
+  for (const char* id : {"before", "after"}) EXPECT_EQ(Details(id).expires_us(), now_us_ + 20 * kSecondUs) << id;
+  EXPECT_EQ(Details("own").expires_us(), now_us_ + 10 * kSecondUs);
+}
+
+TEST_F(TaskWarning, DuringAnUpgradeTheTtlOfAQueueCanEndBeforeAScheduleOrASetIsDue) {
+  rules_version_ = kApplyVersionOldest;
   Command schedule;
   schedule.mutable_change_schedule()->set_request_id("1");
   *schedule.mutable_change_schedule()->mutable_create()->mutable_enqueue() = EnqueueTasks({Timed("", 60)}).enqueue();
@@ -52,11 +71,13 @@ TEST_F(TaskWarning, SoDoesThatOfAScheduleOrASetAlsoInARepeat) {
 }
 
 TEST_F(TaskWarning, AnIdBelongsToATaskThatWillNotRun) {
-  Add({Task("done"), Timed("dead", 0, 1), Keyed(Task("replaced")), Keyed(Task("newer"))});
+  storage::v1::TaskToAdd dead = Timed("dead", 0, 1);
+  dead.set_request(7);
+  Add({Task("done"), dead, Keyed(Task("replaced")), Keyed(Task("newer"))});
   Run({Ack("done", TakeOne().token())});
   Pass(kSecondUs);
   EXPECT_EQ(Warned(Task("done")), "");
-  EXPECT_EQ(Warned(Task("dead")), "ID_OF_DEAD_TASK");
+  EXPECT_EQ(Warned(dead), "ID_OF_DEAD_TASK") << "a retry";
   EXPECT_EQ(Warned(Task("replaced")), "ID_OF_CANCELLED_TASK");
 }
 

@@ -586,6 +586,16 @@ TEST(ApiValidation, ASnoozeExcludesTheOtherKindsOfNack) {
   EXPECT_EQ(nack.delay_us(), 2'000'000);
 }
 
+TEST(ApiValidation, ANackBacksOffUnlessItSaysWhatToDo) {
+  const auto backs_off = [](const std::string& how) {
+    return PlanText<v1::NackRequest>("leases { task_id: 'a' } " + how).command.nack().backoff();
+  };
+  for (const char* how : {"", "reason: 'down'", "backoff: true delay {}"}) EXPECT_TRUE(backs_off(how)) << how;
+  for (const char* how : {"delay {}", "delay { seconds: 1 }", "snooze: true", "reject: true"}) {
+    EXPECT_FALSE(backs_off(how)) << how;
+  }
+}
+
 TEST(ApiValidation, BadSettingsOfGroupsAreRefused) {
   const auto reason = [](const std::string& text) { return PlanText<v1::UpdateGroupRequest>(text).reason; };
   EXPECT_EQ(reason("settings { paused: true }"), "GROUP_INVALID");

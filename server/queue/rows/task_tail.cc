@@ -1,0 +1,85 @@
+#include "server/queue/rows/task_tail.h"
+
+#include <cstddef>
+#include <cstdint>
+
+#include "common/base/invariant.h"
+
+namespace fila::queue {
+namespace {
+
+// These are stored, so none may get another meaning.
+enum class TailTag : uint8_t {
+  kRequest = 1,
+  kFirstDelay = 2,
+  kTakesLateAck = 3,
+  kDiedIn = 4,
+  kHeld = 5,
+  kWebhookId = 6
+};
+
+constexpr size_t kTailSizeBytes = 2;
+
+void ReadTailField(RowReader* reader, TaskRow* row) {
+  switch (static_cast<TailTag>(reader->Byte())) {
+    case TailTag::kRequest:
+      row->request = reader->BigEndian32();
+      return;
+    case TailTag::kFirstDelay:
+      row->first_delay_us = static_cast<int64_t>(reader->Varint());
+      return;
+    case TailTag::kTakesLateAck:
+      row->takes_late_ack = true;
+      return;
+    case TailTag::kDiedIn:
+      row->died_in = reader->Varint();
+      return;
+    case TailTag::kHeld:
+      row->held = true;
+      return;
+    case TailTag::kWebhookId:
+      row->webhook_id = reader->String();
+      return;
+  }
+  FILA_INVARIANT(false, "a task's row has an unknown field");
+}
+
+}  // namespace
+
+bool HasTail(const TaskRow& row) {
+  return row.request != 0 || row.first_delay_us != 0 || row.takes_late_ack || row.died_in != 0 || row.held ||
+         !row.webhook_id.empty();
+}
+
+void AppendTail(const TaskRow& row, std::string* out) {
+  const size_t begin = out->size();
+  RowWriter writer(out);
+  const auto field = [&writer](TailTag tag) -> RowWriter& {
+    writer.Byte(static_cast<uint8_t>(tag));
+    return writer;
+  };
+  if (row.request != 0) field(TailTag::kRequest).BigEndian32(row.request);
+  if (row.first_delay_us != 0) field(TailTag::kFirstDelay).Varint(static_cast<uint64_t>(row.first_delay_us));
+  if (row.takes_late_ack) field(TailTag::kTakesLateAck);
+  if (row.died_in != 0) field(TailTag::kDiedIn).Varint(row.died_in);
+  if (row.held) field(TailTag::kHeld);
+  if (!row.webhook_id.empty()) field(TailTag::kWebhookId).String(row.webhook_id);
+  const size_t size = out->size() - begin;
+  writer.Byte(static_cast<uint8_t>(size >> 8));
+  writer.Byte(static_cast<uint8_t>(size));
+}
+
+std::string_view TakeTail(std::string_view bytes, TaskRow* row) {
+  if (!bytes.starts_with(kHasTail)) return bytes;
+  bytes.remove_prefix(1);
+  FILA_INVARIANT(bytes.size() >= kTailSizeBytes, "a task's row lacks the size of its tail");
+  RowReader end(bytes.substr(bytes.size() - kTailSizeBytes));
+  bytes.remove_suffix(kTailSizeBytes);
+  const size_t high = end.Byte();
+  const size_t size = high << 8 | end.Byte();
+  FILA_INVARIANT(bytes.size() >= size, "a task's row is shorter than its tail");
+  for (RowReader reader(bytes.substr(bytes.size() - size)); !reader.empty();) ReadTailField(&reader, row);
+  return bytes.substr(0, bytes.size() - size);
+}
+
+}  // namespace fila::queue
