@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "client/cpp/base/call_ids.h"
 #include "client/cpp/base/process.h"
 #include "client/cpp/cluster/ask_servers.h"
 #include "client/cpp/cluster/calls.h"
@@ -60,7 +61,7 @@ using Start = void (*)(Stubs&, grpc::ClientContext*, const Request*, Response*, 
 
 // Makes a call with retries and waits for its result.
 template <typename Request, typename Response>
-absl::StatusOr<Response> MakeAs(Core& core, CallPlan plan, Start<Request, Response> start, Request request,
+absl::StatusOr<Response> MakeAs(Core& core, const CallPlan& plan, Start<Request, Response> start, Request request,
                                 CallNotes* notes = nullptr) {
   Handover<absl::StatusOr<Response>> result;
   UnaryCall<Request, Response>::Run(core, plan, start, std::move(request),
@@ -126,7 +127,7 @@ v1::EnqueueBatchRequest WithIds(v1::EnqueueBatchRequest request) {
   std::set<std::pair<std::string_view, std::string_view>> keys;  // with their queues
   for (v1::NewTask& task : *request.mutable_tasks()) {
     if (!task.replace_key().empty() && !keys.emplace(task.queue(), task.replace_key()).second) request.set_atomic(true);
-    if (task.task_id().empty()) task.set_task_id(MakeUuid());
+    FillIds(task);
   }
   return request;
 }
@@ -212,12 +213,17 @@ absl::StatusOr<v1::DequeueResponse> Client::Dequeue(v1::DequeueRequest request) 
 }
 
 CancelCall Client::DequeueAsync(v1::DequeueRequest request, Callback<v1::DequeueResponse> done) {
+  return DequeueUnlessHeld(std::move(request), std::move(done), nullptr);
+}
+
+CancelCall Client::DequeueUnlessHeld(v1::DequeueRequest request, Callback<v1::DequeueResponse> done,
+                                     std::function<bool()> held) {
   done = Guarded<v1::DequeueResponse>(std::move(done));
   if (const absl::Status usable = status(); !usable.ok()) {
     std::move(done)(usable);
     return [] {};
   }
-  return parts_->dequeues.Run(std::move(request), std::move(done));
+  return parts_->dequeues.Run(std::move(request), std::move(done), std::move(held));
 }
 
 void Client::AckAsync(std::string_view queue, v1::LeaseRef lease, AckCallback done) {
@@ -382,7 +388,7 @@ absl::StatusOr<v1::ResumeScheduleResponse> Client::ResumeSchedule(v1::ResumeSche
 }
 
 absl::StatusOr<v1::RunScheduleResponse> Client::RunSchedule(v1::RunScheduleRequest request) {
-  if (request.task_id().empty()) request.set_task_id(MakeUuid());
+  FillIds(request);
   return Make(parts(), Effect::kWrite, StartRunSchedule, std::move(request));
 }
 

@@ -4,6 +4,7 @@ import contextlib
 import subprocess
 import threading
 import time
+import uuid
 
 from children import Children
 from nodes import NO_ANSWER, Cluster, Node
@@ -54,11 +55,12 @@ class Producer:
                     self.send(1)
 
     def _insist(self, task: str, through: Node | None) -> None:
+        request = {"task_id": task, "request_id": uuid.uuid4().hex, "payload_text": task}
         while True:
             node = through if through and through.state != "down" else self._cluster.leader
             seconds = CHOSEN_NODE_SECONDS if node is through else LEADER_SECONDS
             with contextlib.suppress(*NO_ANSWER):
-                if node and "receipt" in node.call(TASKS, {"task_id": task, "payload_text": task}, seconds):
+                if node and "receipt" in node.call(TASKS, request, seconds):
                     return self._tally.confirm(task)
             time.sleep(RETRY_SECONDS)
 

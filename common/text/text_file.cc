@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/text/names.h"
+#include "common/text/path_setting.h"
 #include "common/text/toml_depth.h"
 #include "common/text/values.h"
 
@@ -45,6 +46,7 @@ absl::StatusOr<std::string> ReadAtMost(std::istream& in, size_t bytes_max) {
 }
 
 absl::StatusOr<std::string> ReadFileAtMost(const std::string& path, size_t bytes_max) {
+  if (const std::string problem = FilePathProblem(path); !problem.empty()) return absl::InvalidArgumentError(problem);
   std::ifstream file(path, std::ios::binary);
   return ReadAtMost(file, bytes_max);
 }

@@ -161,7 +161,7 @@ Refusal PlanChange(const Request& request, const ApiSettings&, storage::v1::Task
   if (kState == storage::v1::TASK_STATE_UNSPECIFIED) return std::nullopt;
   if (!query->states().empty()) {
     return BadField("selection.filter.states", "STATES_NOT_ALLOWED",
-                    "must be empty or TASK_STATE_RETRYING (8): this call chooses the state");
+                    "must be TASK_STATE_RETRYING (8), or empty without a cause: this call chooses the state");
   }
   query->add_states(kState);
   return std::nullopt;

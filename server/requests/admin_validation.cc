@@ -239,8 +239,15 @@ Refusal PlanRedrive(const v1::RedriveTasksRequest& request, const ApiSettings& s
   if (Refusal r = CheckName(request.request_id(), kRequestIdBytesMax, "request_id", "REQUEST_ID_INVALID")) return r;
   if (Refusal r = CheckQueue(request.to_queue())) return InField("to", *std::move(r));
   if (!IsRate(request.rate())) return BadRate("rate");
-  if (std::ranges::any_of(request.filter().states(), [](int state) { return state != v1::TASK_STATE_DEAD_OF_CAUSE; })) {
-    return BadField("filter.states", "STATES_NOT_ALLOWED", "must be empty: only dead letters can be redriven");
+  // A list of ids that happens to be empty must not mean all.
+  if (request.task_ids().empty() && !request.has_filter() && request.max_tasks() == 0) {
+    return BadField("task_ids", "SELECTION_EMPTY",
+                    "must not be empty without a filter or max_tasks; for all dead letters, send an empty filter");
+  }
+  const auto is_dead = [](int state) { return state == v1::TASK_STATE_DEAD || state == v1::TASK_STATE_DEAD_OF_CAUSE; };
+  if (!std::ranges::all_of(request.filter().states(), is_dead)) {
+    return BadField("filter.states", "STATES_NOT_ALLOWED",
+                    "must be empty or TASK_STATE_DEAD (5): only dead letters can be redriven");
   }
   if (Refusal r = CopyTaskIds(request.task_ids(), "task_ids", query->mutable_task_ids())) return r;
   if (Refusal r = CopyFilter(request.filter(), "filter", Among::kDead, query)) return r;

@@ -34,7 +34,8 @@ Refusal CopyStates(const v1::TaskFilter& filter, Among among, storage::v1::TaskQ
   const bool ended =
       among == Among::kHistory || (among == Among::kEither && std::ranges::any_of(filter.states(), IsEnded));
   if (ended) query->mutable_history();
-  if (among == Among::kDead && filter.states().empty()) query->add_states(storage::v1::TASK_STATE_DEAD);
+  const bool implies_dead = among == Among::kDead || (!ended && !filter.cause().empty());
+  if (implies_dead && filter.states().empty()) query->add_states(storage::v1::TASK_STATE_DEAD);
   for (const int state : filter.states()) {
     if (ended && !IsEnded(state)) {
       return BadField("states", "STATE_NOT_LISTED",
@@ -56,13 +57,17 @@ Refusal CopyStates(const v1::TaskFilter& filter, Among among, storage::v1::TaskQ
   return std::nullopt;
 }
 
+bool ChoosesFailed(const storage::v1::TaskQuery& query) {
+  return query.retrying() || (query.states_size() == 1 && query.states(0) == storage::v1::TASK_STATE_DEAD);
+}
+
 // Call this last.
 Refusal CopyCause(const v1::TaskFilter& filter, storage::v1::TaskQuery* query) {
   const auto marks = std::ranges::count(filter.states(), v1::TASK_STATE_DEAD_OF_CAUSE);
   if (filter.cause().empty() && marks == 0) return std::nullopt;
-  if (!query->retrying() && (marks != 1 || filter.states_size() != 1)) {
+  if (!ChoosesFailed(*query)) {
     return BadField("states", "CAUSE_WITHOUT_STATE",
-                    "must be only TASK_STATE_DEAD_OF_CAUSE (7) or RETRYING (8) for a cause");
+                    "must be only TASK_STATE_DEAD (5) or RETRYING (8): other tasks have no cause");
   }
   const std::vector<absl::string_view> parts = absl::StrSplit(filter.cause(), '-');
   std::array<uint64_t, 5> numbers = {};
@@ -104,8 +109,7 @@ Refusal CopyEndTime(const google::protobuf::Timestamp& from, std::string field, 
 
 Refusal CopyHistoryFields(const v1::TaskFilter& filter, storage::v1::TaskQuery* query) {
   if (!HasHistoryFields(filter)) return std::nullopt;
-  const bool failed =
-      query->retrying() || (query->states_size() == 1 && query->states(0) == storage::v1::TASK_STATE_DEAD);
+  const bool failed = ChoosesFailed(*query);
   if (!query->has_history() && (!failed || filter.history_number() != 0)) {
     return BadField("states", "ONLY_IN_HISTORY",
                     "must be TASK_STATE_ACKED (4) or CANCELLED (6) for ended_from, ended_before or history_number. "

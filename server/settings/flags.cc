@@ -18,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/base/version.h"
+#include "common/text/escape.h"
 #include "server/settings/config_file.h"
 #include "server/settings/config_text.h"
 
@@ -177,7 +178,7 @@ absl::Status Apply(const CommandLine& line, NodeConfig* config, std::map<std::st
 int WrongUse(const std::string& what) {
   std::string line = what;
   std::replace(line.begin(), line.end(), '\n', ' ');
-  std::cerr << "filad: " << line << std::endl;
+  std::cerr << "filad: " << EscapeLine(line) << std::endl;
   return kExitWrongUse;
 }
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "common/text/host_port.h"
 #include "common/text/number.h"
+#include "common/text/path_setting.h"
 #include "common/text/values.h"
 
 namespace fila {
@@ -115,7 +116,9 @@ NodeSetting NumberSetting(std::string name, std::string what, uint32_t NodeConfi
 }
 
 NodeSetting PathSetting(std::string name, std::string what, std::string NodeConfig::*field) {
-  auto set = [field](absl::string_view text, NodeConfig* config) {
+  auto set = [name, field](absl::string_view text, NodeConfig* config) {
+    const std::string problem = FilePathProblem(std::string(text));
+    if (!problem.empty()) return BadValue(name, text, "this " + problem);
     config->*field = std::string(text);
     return absl::OkStatus();
   };

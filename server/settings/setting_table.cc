@@ -11,6 +11,7 @@
 #include "common/cluster/peer_list.h"
 #include "common/text/host_port.h"
 #include "common/text/number.h"
+#include "common/text/path_setting.h"
 #include "common/text/values.h"
 #include "server/settings/setting_kinds.h"
 
@@ -123,6 +124,8 @@ std::string PeersText(const NodeConfig& config) {
 
 absl::Status SetDataDir(absl::string_view text, NodeConfig* config) {
   if (text.empty()) return BadValue("data_dir", text, "give a directory");
+  const std::string problem = DirectoryPathProblem(std::string(text));
+  if (!problem.empty()) return BadValue("data_dir", text, "this " + problem);
   config->data_dir = std::string(text);
   return absl::OkStatus();
 }

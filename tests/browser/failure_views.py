@@ -82,7 +82,7 @@ def a_stack_trace_is_text_and_stays_open(page, cluster):
     page.wait_for("Stack trace", ".life")
     assert "Traceback" not in page.text(".life"), "it starts collapsed"
     page.click("Stack trace", "summary")
-    post(cluster, "queues/traces/tasks:redrive")
+    post(cluster, "queues/traces/tasks:redrive", filter={})
     page.wait_for("Ready", ".life")
     assert trace in page.text(".life"), page.text(".life")
     assert page.browser.execute_script("return document.querySelectorAll('main img').length") == 0

@@ -156,8 +156,9 @@ TEST(DeadLetter, LargeOnesMoveToAnotherQueueInShortPages) {
     return absl::StrContains(Fila(cluster, {"dlq", "redrive", "large", "--dry-run", "--json"}).out, "10");
   }));
   const std::string url = absl::StrCat("http://127.0.0.1:", cluster.http_port(1), "/v1/queues/large/tasks:redrive");
-  EXPECT_THAT(RunProgram({"/usr/bin/curl", "-s", "--noproxy", "*", "-d", R"({"to_queue":"other"})", url}).out,
-              AllOf(HasSubstr(R"("redriven":"4")"), HasSubstr(R"("dead":"6")")));
+  EXPECT_THAT(
+      RunProgram({"/usr/bin/curl", "-s", "--noproxy", "*", "-d", R"({"to_queue":"other","filter":{}})", url}).out,
+      AllOf(HasSubstr(R"("redriven":"4")"), HasSubstr(R"("dead":"6")")));
   EXPECT_THAT(Fila(cluster, {"dlq", "redrive", "large", "--to", "other"}).out, HasSubstr("redriven 6, dead 0"));
 }
 

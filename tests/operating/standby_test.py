@@ -107,7 +107,7 @@ class LostMajority(unittest.TestCase):
         save = f"fila cluster snapshot --local --server {cluster.address(STANDBY)} FILE"
         wait_until("the status says so", lambda: save in cluster.run("--server", voters, "status").stdout)
         self.assertIn("only node 4 may have", cluster.run("--server", voters, "cluster", "recover").stderr)
-        self.assertIn("saved 1 tasks", cluster.shell(save))
+        self.assertIn("saved 1 task, as it was", cluster.shell(save))
 
 
 class Lag(unittest.TestCase):

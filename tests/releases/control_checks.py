@@ -56,7 +56,7 @@ class ControlChecks(WorkflowChecks):
 
     def check_nested_sets(self, queue):
         sets = (f"{queue}-parent", f"{queue}-child")
-        self.nodes.call("RedriveTasks", queue=queue)
+        self.nodes.call("RedriveTasks", queue=queue, max_tasks=1000)
         parent, child = (self.nodes.call("CloseSet", name=name)["set"] for name in sets)
         self.assertEqual([self.counts(name) for name in sets], ["CLOSED 1 0 0"] * 2)
         for task_id in ("dead", child["task_id"]):

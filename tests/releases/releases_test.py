@@ -206,7 +206,7 @@ class StoredData:
             self.assertEqual(self.nodes.settle("Ack", leased), "ACK_STATUS_OK")
         for queue in self.expected["queues"]:
             self.nodes.call("RunTasks", queue=queue, selection={"filter": {}})
-            self.nodes.call("RedriveTasks", queue=queue)
+            self.nodes.call("RedriveTasks", queue=queue, max_tasks=1000)
             self.assertCountEqual(self.nodes.drain(queue), [found["task"]["task_id"] for found in self.tasks_of(queue)
                                                             if state_of(found) in ("delayed", "dead")])
             self.assert_has(self.nodes.call("GetQueueStats", queue=queue),

@@ -59,6 +59,8 @@ INTERFACES = {
     "server/health": {"server/requests/local_reads.h"},
     # The handshake refuses nodes whose rules are too old.
     "server/transport": {"server/queue/apply_version.h"},
+    # An imported task keeps the id that it was posted with.
+    "client/cli/queues": {"client/cli/post/webhook.h"},
     # `fila apply` checks a file by the nodes' own rules.
     "client/cli/settings": {"server/requests/queue_changes.h", "server/requests/schedule_plan.h"},
     # A row's options are spelled as in the HTTP API. Delayed rows keep their order as imported tasks do.

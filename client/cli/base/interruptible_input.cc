@@ -5,6 +5,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <ios>
 #include <system_error>
 
@@ -19,6 +20,16 @@ InterruptibleInput::InterruptibleInput(int fd) : fd_(fd), ended_(eventfd(0, EFD_
 InterruptibleInput::~InterruptibleInput() { close(ended_); }
 
 void InterruptibleInput::End() { eventfd_write(ended_, 1); }
+
+bool InterruptibleInput::Await(std::chrono::steady_clock::time_point deadline) {
+  while (gptr() == egptr()) {
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
+    pollfd either[] = {{.fd = fd_, .events = POLLIN, .revents = 0}, {.fd = ended_, .events = POLLIN, .revents = 0}};
+    const int ready = poll(either, 2, std::max(static_cast<int>(left.count()), 0));
+    if (ready >= 0) return ready > 0;
+  }
+  return true;
+}
 
 InterruptibleInput::int_type InterruptibleInput::underflow() {
   while (true) {

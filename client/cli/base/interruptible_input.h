@@ -3,6 +3,7 @@
 #define FILA_CLIENT_CLI_BASE_INTERRUPTIBLE_INPUT_H_
 
 #include <array>
+#include <chrono>
 #include <streambuf>
 
 namespace fila::cli {
@@ -18,6 +19,8 @@ class InterruptibleInput final : public std::streambuf {
 
   // Ends the input after the data that was already read from the descriptor. Wakes a waiting reader. Can be repeated.
   void End();
+  // Waits until a read would not block. Returns false at the deadline. Only for the reading thread.
+  bool Await(std::chrono::steady_clock::time_point deadline);
   // Whether End cut the input short, so that the descriptor may contain more. Only for the reading thread.
   bool cut_short() const { return cut_short_; }
 

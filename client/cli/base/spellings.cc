@@ -42,7 +42,7 @@ constexpr Spelling kHints[] = {
     {"task", "delete remove rm", "fila task cancel, or fila task erase for the history"},
     {"task", "result", "status"},
     {"task", "wait", "fila enqueue --wait"},
-    {"task", "export", "fila task list --json --payload --limit 0"},
+    {"task", "export", "fila task list --json --payload"},
     {"task", "search", "find"},
     {"failure", "retry", "fila failure run (for retries) or fila failure redrive (dead letters)"},
     {"dlq", "requeue replay rerun run", "redrive"},
@@ -85,6 +85,7 @@ constexpr Spelling kHints[] = {
     {"", "--next --follow-up", "--then"},
     {"", "--status", "--state"},
     {"enqueue", "--retries --max-retries --attempts --max-attempts", "fila queue update --max-attempts"},
+    {"enqueue", "--id", "fila enqueue --task-id (the task's id), or --header source=NAME (its sender)"},
 };
 
 bool HasWord(const CLI::App& command, const std::string& word) {
@@ -106,6 +107,8 @@ std::string LookUp(std::span<const Spelling> table, const CLI::App& command, con
 
 std::string ResolveAlias(const CLI::App& command, const std::string& word) {
   const std::string name = word.substr(0, word.find('='));
+  // A script that means the sender by it would get one task, and then only duplicates.
+  if (name == "--id" && command.get_name() == "enqueue") return word;
   const std::string meant = LookUp(kAliases, command, name);
   return meant.empty() ? word : meant + word.substr(name.size());
 }

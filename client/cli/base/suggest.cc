@@ -112,7 +112,9 @@ std::string DescribeMistake(const CLI::App& app, const CLI::ParseError& error) {
   std::vector<std::string> strays = command->remaining(/*recurse=*/true);
   if (strays.empty()) strays = app.remaining(/*recurse=*/true);
   const bool group = command->get_require_subcommand_min() > 0;
-  const bool stray = error.get_exit_code() == static_cast<int>(CLI::ExitCodes::ExtrasError);
+  // The value of an unknown option can pass for an argument, and cause other errors.
+  const bool stray =
+      error.get_exit_code() == static_cast<int>(CLI::ExitCodes::ExtrasError) || std::ranges::any_of(strays, IsOption);
   std::string what = error.what();
   if (!strays.empty() && (group || stray)) {
     // The words after an unknown option are probably its value. In a group, the first word is the command.

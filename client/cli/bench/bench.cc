@@ -19,6 +19,7 @@
 #include "client/cli/bench/bench_modes.h"
 #include "client/cli/bench/bench_report.h"
 #include "common/base/uuid.h"
+#include "common/text/plural.h"
 #include "common/time/local_zone.h"
 #include "nlohmann/json.hpp"
 
@@ -83,8 +84,8 @@ absl::StatusOr<std::string> ChooseQueue(const Common& common, const BenchSetting
   if (!tasks.ok()) return tasks.status();
   if (*tasks == 0) return queue;
   if (settings.queue.empty()) return absl::StrCat("bench-", MakeUuid().substr(24));
-  return absl::FailedPreconditionError(
-      absl::StrCat("queue ", queue, " has ", *tasks, " tasks, which --mode cycle would delete; choose an empty one"));
+  return absl::FailedPreconditionError(absl::StrCat("queue ", queue, " has ", NumberOf(*tasks, "task"),
+                                                    ", which --mode cycle would delete; choose an empty one"));
 }
 
 bool HasDuration(const BenchSettings& settings) { return settings.duration > absl::ZeroDuration(); }
@@ -95,13 +96,13 @@ BenchRows SettingsOf(const BenchRun& run, absl::Time began) {
                     {"mode", NameOf(settings.mode)},
                     {"queue", run.queue},
                     {"nodes", absl::StrJoin(run.common.servers, ", ")},
-                    {"payload", absl::StrCat(settings.payload_bytes, " bytes")},
+                    {"payload", NumberOf(settings.payload_bytes, "byte")},
                     {"tasks in progress", absl::StrCat("up to ", settings.concurrency)},
-                    {"rate", settings.rate > 0 ? absl::StrCat(settings.rate, " tasks/s") : "as fast as possible"},
+                    {"rate", settings.rate > 0 ? NumberOf(settings.rate, "task") + "/s" : "as fast as possible"},
                     {"length", HasDuration(settings) ? absl::FormatDuration(settings.duration)
-                                                     : absl::StrCat(settings.messages, " messages")},
+                                                     : NumberOf(settings.messages, "message")},
                     {"warm-up", absl::FormatDuration(settings.warm_up)}};
-  if (settings.mode == Mode::kBatch) rows.emplace_back("batch", absl::StrCat(settings.batch, " tasks"));
+  if (settings.mode == Mode::kBatch) rows.emplace_back("batch", NumberOf(settings.batch, "task"));
   return rows;
 }
 
@@ -169,12 +170,14 @@ std::vector<std::string> WarningsOf(const BenchSettings& settings, const BenchFi
   std::vector<std::string> warnings;
   if (figures.errors > 0) {
     warnings.push_back(
-        absl::StrCat(figures.errors, " of ", ended, " messages failed; the first: ", figures.first_error));
+        absl::StrCat(figures.errors, " of ", NumberOf(ended, "message"), " failed; the first: ", figures.first_error));
   }
   if (ended == 0) {
     warnings.push_back("nothing was measured: no task started after the warm-up");
   } else if (figures.refused == ended) {
-    warnings.push_back(absl::StrCat("all ", ended, " messages were refused; the first: ", figures.first_refusal));
+    warnings.push_back(absl::StrCat(ended == 1 ? "the only message was refused: "
+                                               : absl::StrCat("all ", ended, " messages were refused; the first: "),
+                                    figures.first_refusal));
   }
   if (figures.rate_reached_per_s < kRateShareMin * static_cast<double>(settings.rate)) {
     warnings.push_back(
@@ -183,8 +186,10 @@ std::vector<std::string> WarningsOf(const BenchSettings& settings, const BenchFi
                         figures.rate_reached_per_s, settings.rate, settings.concurrency));
   }
   if (stopped) {
-    warnings.push_back(absl::StrCat("stopped by a signal after ", figures.messages,
-                                    HasDuration(settings) ? "" : absl::StrCat(" of ", settings.messages), " messages"));
+    warnings.push_back(absl::StrCat(
+        "stopped by a signal after ",
+        HasDuration(settings) ? NumberOf(figures.messages, "message")
+                              : absl::StrCat(figures.messages, " of ", NumberOf(settings.messages, "message"))));
   }
   return warnings;
 }

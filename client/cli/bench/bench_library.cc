@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/bench/bench_modes.h"
-#include "common/base/uuid.h"
+#include "client/cpp/base/call_ids.h"
 
 namespace fila::cli {
 namespace {
@@ -100,7 +100,7 @@ class Cycle {
 
   void Begin(const BenchTurn& turn) {
     v1::NewTask task = MakeTask(run_);
-    task.set_task_id(MakeUuid());
+    client::FillIds(task);
     const std::string id = task.task_id();
     {
       std::lock_guard lock(mutex_);

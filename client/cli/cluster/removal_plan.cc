@@ -7,6 +7,7 @@
 #include "client/cli/cluster/nodes.h"
 #include "client/cpp/cluster/survey.h"
 #include "common/cluster/fitness.h"
+#include "common/text/plural.h"
 
 namespace fila::cli {
 
@@ -43,9 +44,9 @@ RemovalPlan PlanRemoval(const v1::GetClusterStatusResponse& cluster, const std::
     }
     const size_t working = voters.size() - broken.size();
     if (working > voters.size() / 2) continue;
-    return {.problem = absl::StrCat("without ", NameNodes(removed), ", only ", working, " of ", voters.size(),
-                                    " voters would work, which is no majority. First bring back or remove ",
-                                    NameNodes(broken), reasons)};
+    return {.problem = absl::StrCat(
+                "without ", NameNodes(removed), ", only ", working, " of ", NumberOf(voters.size(), "voter"),
+                " would work, which is no majority. First bring back or remove ", NameNodes(broken), reasons)};
   }
   return plan;
 }

@@ -13,6 +13,7 @@
 #include "client/cli/cluster/saved_file.h"
 #include "client/cli/cluster/snapshot_sources.h"
 #include "common/proto/proto_time.h"
+#include "common/text/plural.h"
 #include "nlohmann/json.hpp"
 #include "server/store/snapshot_file.h"
 
@@ -91,8 +92,8 @@ absl::Status FinishSafely(SavedFile& file, Saved& saved, Console& console) {
   const auto old = store::SnapshotFile::Open(file.path());
   const OlderBackup verdict = old.ok() ? JudgeOlderBackup((*old)->header(), saved.first) : OlderBackup::kReplace;
   if (verdict == OlderBackup::kReplace) return file.Finish();
-  const std::string has =
-      absl::StrCat(file.path(), " has ", (*old)->header().tasks(), " tasks at log index ", (*old)->header().index());
+  const std::string has = absl::StrCat(file.path(), " has ", NumberOf((*old)->header().tasks(), "task"),
+                                       " at log index ", (*old)->header().index());
   if (verdict == OlderBackup::kIsBetter) {
     return absl::FailedPreconditionError(absl::StrCat(has, ", but the log of ", saved.source, " is older and ends at ",
                                                       saved.first.index(),
@@ -121,7 +122,8 @@ std::string DescribeSaved(const Saved& saved, const std::string& file, Format fo
     if (!saved.kept.empty()) json["kept"] = saved.kept;
     return Print(json) + "\n";
   }
-  std::string text = absl::StrCat("saved ", first.tasks(), " tasks, as they were at log index ", first.index(), "\n");
+  std::string text = absl::StrCat("saved ", NumberOf(first.tasks(), "task, as it was", "tasks, as they were"),
+                                  " at log index ", first.index(), "\n");
   if (!first.has_last_time()) return text;
   absl::StrAppend(&text, "This is all that ", saved.source, " has. Its last entry is from ", time,
                   ". If the other nodes confirmed calls after that, those are missing: tasks that they added are lost, "

@@ -327,6 +327,7 @@ std::string Describe(const Seen& seen, const Seen* before, Format format, const 
   if (format == Format::kJson) {
     nlohmann::ordered_json json = ToJson(status);
     json["queues"] = seen.queues.ok() ? ToJson(*seen.queues)["queues"] : nlohmann::ordered_json::array();
+    json["more_queues"] = seen.queues.ok() && !seen.queues->next_page_token().empty();
     json["sides"] = SidesToJson(seen.sides);
     json["health"] = seen.health.ok() ? ToJson(*seen.health) : nlohmann::ordered_json();
     return Print(json) + "\n";

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/cluster/nodes.h"
 #include "common/cluster/fitness.h"
+#include "common/text/plural.h"
 
 namespace fila::cli {
 namespace {
@@ -66,8 +67,8 @@ StopVerdict JudgeStop(const StopQuestion& question) {
   const bool down = IsDownAlready(question);
   verdict.can_stop = down || verdict.remaining.size() >= MajorityOf(question);
   verdict.reason = down ? "it is already down"
-                        : absl::StrCat(verdict.remaining.size(), " of ", question.members.size(),
-                                       " nodes would go on, and a majority is ", MajorityOf(question));
+                        : absl::StrCat(verdict.remaining.size(), " of ", NumberOf(question.members.size(), "node"),
+                                       " would go on, and a majority is ", MajorityOf(question));
   for (const auto& [id, problem] : problems) {
     if (std::count(verdict.remaining.begin(), verdict.remaining.end(), id) > 0) continue;
     absl::StrAppend(&verdict.reason, "; node ", id, ": ",

@@ -8,6 +8,7 @@
 #include "client/cli/outbox/problem_log.h"
 #include "client/cli/outbox/queue_holds.h"
 #include "client/cli/outbox/row_sender.h"
+#include "common/text/plural.h"
 
 namespace fila::cli {
 namespace {
@@ -35,8 +36,9 @@ class Relay {
     const auto relayed = [](const RowFate& fate) { return fate.kind == RowFate::Kind::kRelayed; };
     const auto left = std::ranges::count_if(fates_, relayed);
     if (left == 0 || Connect().ok()) return absl::OkStatus();
-    return absl::UnavailableError(absl::StrCat("could not delete the rows of ", left, " added tasks; start a relay ",
-                                               "within their queues' dedup window, or they can run twice"));
+    return absl::UnavailableError(absl::StrCat("could not delete ",
+                                               NumberOf(static_cast<uint64_t>(left), "relayed row"), "; start a relay ",
+                                               "within the dedup window, or tasks can run twice"));
   }
 
  private:

@@ -136,6 +136,9 @@ absl::StatusOr<std::vector<absl::Status>> RowSender::SendBatch(const std::deque<
       absl::Duration shift = due_order_.TimeFor(created + delay) - (created + delay);
       if (task.group().empty()) shift = std::min(shift, kUngroupedShiftMax);
       *task.mutable_delay() = ToProto(std::min(delay + shift, kScheduleMax));
+      // The shift must take none of the time in which the task can run.
+      const absl::Duration ttl = FromProto(task.ttl());
+      if (ttl > absl::ZeroDuration()) *task.mutable_ttl() = ToProto(std::min(ttl + shift, kScheduleMax));
       if (created + delay + shift > now) delayed.emplace_back(created + delay, created + delay + shift);
     }
     CountFromInsert(now - created, task);

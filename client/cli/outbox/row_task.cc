@@ -65,6 +65,8 @@ absl::StatusOr<v1::NewTask> TaskOfRow(OutboxRow& row) {
   if (task.task_id().empty()) task.set_task_id(row.task_id);
   // Without an id, each repeat would add another task.
   if (task.task_id().empty() || !IsUtf8(task.task_id())) return BadRow("task_id must be 1-128 bytes of text");
+  // The same for every relay that sends this row, and for no other row: a table that is truncated can repeat its ids.
+  if (task.request_id().empty()) task.set_request_id(absl::StrCat(row.key.id, "@", row.key.created));
   if (absl::Status valid = CheckAsNode(task); !valid.ok()) return valid;  // each node has its own limit for payloads
   task.set_payload(std::move(row.payload));
   return task;
@@ -76,9 +78,9 @@ void CountFromInsert(absl::Duration age, v1::NewTask& task) {
   if (task.has_max_delay()) Shorten(*task.mutable_max_delay(), age, absl::Microseconds(1));
   if (task.has_ttl()) Shorten(*task.mutable_ttl(), age, kRowTtlMin);
   if (ttl < kRowTtlMin || ttl > age) return;
-  // It has expired in the table. If it expires again before it is due, its queue treats it like any expired task. It
-  // must not replace a task that can still run.
-  *task.mutable_delay() = ToProto(2 * kRowTtlMin);
+  // It has expired in the table, and its queue should treat it like any expired task. A node refuses a ttl that ends
+  // before the delay, so it ends a microsecond later. The task must not replace one that can still run.
+  *task.mutable_delay() = ToProto(kRowTtlMin - absl::Microseconds(1));
   task.clear_replace_key();
   task.clear_max_delay();
 }

@@ -9,7 +9,7 @@
 
 namespace fila::cli {
 
-// Takes the row's payload. The task has an id, but no queue. INVALID_ARGUMENT if no node would accept it.
+// Takes the row's payload. The task has its ids, but no queue. INVALID_ARGUMENT if no node would accept it.
 absl::StatusOr<v1::NewTask> TaskOfRow(OutboxRow& row);
 
 // Makes the task's delay, max_delay and ttl count from `age` ago.

@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/text/path_setting.h"
 #include "common/text/text_file.h"
 
 namespace fila::cli {
@@ -48,7 +49,9 @@ Take KeepText(std::optional<std::string>& to) {
   };
 }
 
-std::string FileNameProblem(const std::string& path) { return path.empty() ? "give the name of a file" : ""; }
+std::string FileNameProblem(const std::string& path) {
+  return path.empty() ? "give the name of a file" : FilePathProblem(path);
+}
 
 absl::Status OfOption(const char* option, const absl::Status& problem) {
   return absl::InvalidArgumentError(absl::StrCat(option, ": ", problem.message()));

@@ -31,17 +31,6 @@ const unsigned char* UnsignedBytes(const std::string& text) {
   return reinterpret_cast<const unsigned char*>(text.data());
 }
 
-// A hash, because producers choose task ids, and a '.' would make the signed text ambiguous. The time tells apart two
-// tasks that use one id after each other. Receivers store these ids, so the formula must not change.
-std::string WebhookId(const v1::LeasedTask& task) {
-  const std::string name = absl::StrCat(task.queue(), " ", task.enqueue_time().seconds(), " ",
-                                        task.enqueue_time().nanos(), " ", task.task_id());
-  Sha256Digest digest{};
-  const bool hashed = SHA256(UnsignedBytes(name), name.size(), digest.data()) != nullptr;
-  FILA_INVARIANT(hashed, "OpenSSL has no SHA-256");
-  return "msg_" + absl::BytesToHexString(std::string(digest.begin(), digest.begin() + kWebhookIdBytes));
-}
-
 std::string WebhookSignatures(const std::vector<std::string>& keys, const std::string& text) {
   return absl::StrJoin(keys, " ", [&text](std::string* out, const std::string& key) {
     Sha256Digest digest{};
@@ -110,8 +99,20 @@ absl::StatusOr<HttpFields> ParseOperatorFields(absl::string_view text) {
   return fields;
 }
 
+// A hash, because producers choose task ids, and a '.' would make the signed text ambiguous. The time tells apart two
+// tasks that use one id after each other. Receivers store these ids, so the formula must not change.
+std::string DerivedWebhookId(const std::string& queue, const std::string& task_id,
+                             const google::protobuf::Timestamp& enqueued) {
+  const std::string name = absl::StrCat(queue, " ", enqueued.seconds(), " ", enqueued.nanos(), " ", task_id);
+  Sha256Digest digest{};
+  const bool hashed = SHA256(UnsignedBytes(name), name.size(), digest.data()) != nullptr;
+  FILA_INVARIANT(hashed, "OpenSSL has no SHA-256");
+  return "msg_" + absl::BytesToHexString(std::string(digest.begin(), digest.begin() + kWebhookIdBytes));
+}
+
 HttpFields WebhookFields(const v1::LeasedTask& task, const WebhookOptions& options, absl::Time now) {
-  const std::string id = WebhookId(task);
+  const std::string id = task.webhook_id().empty() ? DerivedWebhookId(task.queue(), task.task_id(), task.enqueue_time())
+                                                   : task.webhook_id();
   const std::string timestamp = absl::StrCat(absl::ToUnixSeconds(now));
   HttpFields fields = options.fields;
   const auto add = [&fields](const char* name, std::string value) {

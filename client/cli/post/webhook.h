@@ -26,6 +26,10 @@ absl::StatusOr<std::vector<std::string>> ParseWebhookSecrets(absl::string_view t
 // Like ParseHttpFields, but refuses the headers that `fila` must control.
 absl::StatusOr<HttpFields> ParseOperatorFields(absl::string_view text);
 
+// The `webhook-id` of a task that has none of its own.
+std::string DerivedWebhookId(const std::string& queue, const std::string& task_id,
+                             const google::protobuf::Timestamp& enqueued);
+
 // The task chooses no name, and no value has a control character other than a tab.
 HttpFields WebhookFields(const v1::LeasedTask& task, const WebhookOptions& options, absl::Time now);
 

@@ -10,6 +10,7 @@
 #include "client/cli/base/options.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/leftovers.h"
+#include "client/cli/queues/notes.h"
 #include "client/cli/queues/task.h"
 #include "client/cli/queues/task_choice.h"
 #include "fila/pages.h"
@@ -124,7 +125,7 @@ int RunDlqCauses(const Common& common, const DlqSettings& settings, Console& con
   v1::ListCausesRequest request;
   request.set_queue(settings.tasks.queue);
   *request.mutable_filter() = FilterOf(settings.tasks);
-  request.set_max_causes(static_cast<uint32_t>(settings.tasks.limit));
+  request.set_max_causes(static_cast<uint32_t>(ListLimit(settings.tasks.limit, common.format, kPageSize)));
   request.set_max_tasks(settings.counted_max);
   const auto listed = client.ListCauses(std::move(request));
   if (!listed.ok()) return FailNamed(console, "dlq causes", listed.status());
@@ -140,14 +141,15 @@ int RunDlqCauses(const Common& common, const DlqSettings& settings, Console& con
   if (common.format == Format::kPeople) console.out << (rows.size() == 1 ? "no dead letters\n" : Table(rows));
   console.out.flush();
   if (shown < listed->tasks()) {
-    console.err << "fila: " << listed->tasks() - shown << " more dead letters have other causes; see --limit"
-                << std::endl;
+    Note(console,
+         NumberOf(listed->tasks() - shown, "more dead letter has another cause", "more dead letters have other causes"),
+         "; see --limit");
   }
   if (listed->incomplete()) {
-    console.err << "fila: only the oldest " << listed->tasks() << " dead letters are counted; see --max-tasks"
-                << std::endl;
+    Note(console, "only the oldest ", NumberOf(listed->tasks(), "dead letter is", "dead letters are"),
+         " counted; see --max-tasks");
   }
-  return kExitDone;
+  return shown < listed->tasks() ? ExitOfCutList(settings.tasks.limit, common.format) : kExitDone;
 }
 
 int RunDlqCancel(const Common& common, const DlqSettings& settings, Console& console) {
@@ -202,7 +204,7 @@ void DeclareDlq(Command fila) {
   causes.Queue("--queue,queue", to.tasks.queue, "queue [default]");
   DeclareFilter(causes, to.tasks);
   DeclareSpan(causes, to.tasks, "died");
-  causes.Number("--limit", to.tasks.limit, "show at most this many causes [100]", 1, kPageSize);
+  causes.Number("--limit", to.tasks.limit, "show at most this many causes [100, or 1000 with --json]", 1, kPageSize);
   causes.Number("--max-tasks", to.counted_max, "count at most this many dead letters [100000]", 1, kCountMax);
   const Command redrive = dlq.Add("redrive", "return dead letters to their queue", to, RunDlqRedrive);
   redrive.Queue("--queue,queue", to.tasks.queue, "queue [default]");

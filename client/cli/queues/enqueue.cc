@@ -20,9 +20,12 @@
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/base/unread_input.h"
 #include "client/cli/queues/caller_trace.h"
+#include "client/cli/queues/indented_json.h"
 #include "client/cli/queues/line_reader.h"
 #include "client/cli/queues/notes.h"
 #include "client/cli/queues/task.h"
+#include "client/cli/queues/task_result.h"
+#include "client/cpp/base/call_ids.h"
 #include "common/base/uuid.h"
 #include "common/proto/proto_time.h"
 #include "common/text/names.h"
@@ -34,7 +37,6 @@ namespace {
 
 struct EnqueueSettings {
   std::string queue;
-  uint64_t source_id = 0;
   std::string payload;
   std::vector<std::string> files;  // each contains one payload
   std::string task_id;
@@ -55,7 +57,9 @@ constexpr size_t kWindowBytesMin = size_t{32} << 10;
 constexpr size_t kBytesBesidePayload = 48;  // mostly the id
 constexpr size_t kReceiptBytes = 8 << 10;   // write receipts at this size, or when all answers are in
 constexpr absl::Duration kWaitAtATime = absl::Seconds(20);
-constexpr char kSourceHeader[] = "source";  // contains the value of --id
+// How long a first line such as "{" waits for the lines that show whether it begins a JSON document.
+constexpr std::chrono::seconds kLookAheadTime{2};
+constexpr size_t kLookAheadLinesMax = 100;
 
 std::string ReceiptLine(const Common& common, const client::Enqueued& enqueued) {
   if (common.format == Format::kPeople) {
@@ -95,10 +99,9 @@ std::string RepeatAdvice(const std::string& task_id) { return absl::StrCat("repe
 
 v1::NewTask MakeTask(const EnqueueSettings& settings, std::string payload) {
   v1::NewTask task = ToTask(settings.task, std::move(payload));
-  // Create the id here instead of in the library, because an error message must contain it.
-  task.set_task_id(settings.task_id.empty() ? MakeUuid() : settings.task_id);
+  task.set_task_id(settings.task_id);
+  client::FillIds(task);  // not left to the library, because an error message must contain the id
   task.set_set(settings.set);
-  if (settings.source_id != 0) (*task.mutable_headers())[kSourceHeader] = absl::StrCat(settings.source_id);
   if (settings.at.has_value()) *task.mutable_deliver_at() = ToProto(*settings.at);
   return task;
 }
@@ -167,19 +170,21 @@ class OrderedSender {
     changed_.wait(lock, [&] { return slots_.empty(); });
     WriteOut();
     if (!output_.ok()) {
-      console_.err << "fila: enqueue: " << output_.message() << "; the first " << first_ - 1
-                   << " tasks were sent and confirmed" << (failed_ > 0 ? ", except those named here" : "") << std::endl;
+      console_.err << "fila: enqueue: " << output_.message() << "; the first "
+                   << NumberOf(first_ - 1, "task was", "tasks were") << " sent and confirmed"
+                   << (failed_ > 0 ? ", except those named here" : "") << std::endl;
     }
     if (failed_ > 0) {
-      console_.err << "fila: " << failed_ << " of " << first_ - 1 << " tasks failed" << std::endl;
+      console_.err << "fila: " << failed_ << " of " << NumberOf(first_ - 1, "task") << " failed" << std::endl;
     }
     if (!stopped) return exit_code_;
     progress_.Clear();
     const bool all = extent == Extent::kAll;
     console_.err << "fila: enqueue: " << (all ? "a signal came after the last task: " : "stopped by a signal: ")
-                 << first_ - 1 << " tasks were "
+                 << NumberOf(first_ - 1, "task was ", "tasks were ")
                  << (settings_.source == EnqueueSettings::Source::kLines ? "read and sent, " : "sent, ")
-                 << first_ - 1 - failed_ << " are confirmed" << (all ? "" : "; the rest was not sent") << std::endl;
+                 << NumberOf(first_ - 1 - failed_, "is", "are") << " confirmed"
+                 << (all ? "" : "; the rest was not sent") << std::endl;
     return exit_code_ == kExitDone && !all ? kExitStopped : exit_code_;
   }
 
@@ -257,34 +262,77 @@ class OrderedSender {
   client::Client client_;  // last, because its callbacks use the other members
 };
 
-enum class Ending { kEnd, kUnreadable, kStopped };
+enum class Ending { kEnd, kUnreadable, kStopped, kDocument };
 
 // Raw input can still have a byte-order mark and a carriage return here.
 bool IsBlankLine(std::string_view line) { return std::ranges::all_of(WithoutMark(line), absl::ascii_isspace); }
 
+struct InputLine {
+  uint64_t number;
+  absl::StatusOr<std::string> text;
+};
+
+// Returns false if no more can be sent.
+bool SendLine(OrderedSender& sender, const EnqueueSettings& settings, InputLine line, bool& warned_of_blank) {
+  if (!line.text.ok()) return sender.Skip(line.number, line.text.status());
+  if (IsBlankLine(*line.text)) {
+    if (settings.skip_blank) return true;
+    if (!std::exchange(warned_of_blank, true)) {
+      sender.Say(absl::StrCat("line ", line.number, " is blank, and becomes a task; --skip-blank skips such lines"));
+    }
+  }
+  return sender.Send(line.number, *std::move(line.text));
+}
+
+bool NextLineComesWithin(std::chrono::seconds time, LineReader& reader, const Console& console) {
+  const auto deadline = std::chrono::steady_clock::now() + time;
+  return reader.AwaitLine([&] { return console.in_buffer == nullptr || console.in_buffer->Await(deadline); });
+}
+
+Ending RefuseDocument(OrderedSender& sender, bool sent_some) {
+  sender.Say(absl::StrCat("stdin is a JSON document of several lines, and each line would become a task; ",
+                          sent_some ? "only its first lines were sent" : "nothing was added",
+                          ". For one task, use --file FILE or --file -. For one per element of an array, pipe it "
+                          "through jq -c '.[]', and for one per document, through jq -c ."));
+  return sent_some ? Ending::kUnreadable : Ending::kDocument;
+}
+
 // Sends the lines of stdin. Does not send a line that was cut off by the signal.
 Ending SendLines(OrderedSender& sender, const EnqueueSettings& settings, const std::atomic<bool>& stopped,
                  const Console& console) {
+  using Finding = IndentedJson::Finding;
   LineReader reader(*console.in.rdbuf(), settings.kind.value_or(InputKind::kText));
-  bool warned = false;
+  IndentedJson document;
+  std::vector<InputLine> held;  // while they may begin a document
+  bool warned_of_blank = false;
+  bool sent_some = false;
+  const auto send_held = [&] {
+    sent_some = true;
+    const bool goes_on = std::all_of(held.begin(), held.end(), [&](InputLine& line) {
+      return SendLine(sender, settings, std::move(line), warned_of_blank);
+    });
+    held.clear();
+    return goes_on;
+  };
   while (std::optional<absl::StatusOr<std::string>> line = reader.Next()) {
     if (stopped) return Ending::kStopped;
-    const uint64_t number = reader.line();
     if (!line->ok() && !absl::IsInvalidArgument(line->status())) {
+      if (!document.begun()) send_held();
       sender.Say(absl::StrCat("stdin ", line->status().message()));
       return Ending::kUnreadable;
     }
-    if (line->ok() && IsBlankLine(**line)) {
-      if (settings.skip_blank) continue;
-      if (!warned) {
-        sender.Say(absl::StrCat("line ", number, " is blank, and becomes a task; --skip-blank skips such lines"));
-      }
-      warned = true;
-    }
-    if (!(line->ok() ? sender.Send(number, **std::move(line)) : sender.Skip(number, line->status())))
-      return Ending::kStopped;
+    const Finding finding = line->ok() ? document.Add(**line) : Finding::kLines;
+    if (finding == Finding::kDocument) return RefuseDocument(sender, sent_some);
+    if (settings.skip_blank && held.empty() && line->ok() && IsBlankLine(**line)) continue;
+    held.push_back({reader.line(), *std::move(line)});
+    const bool looks_ahead = finding == Finding::kUnsure && held.size() < kLookAheadLinesMax;
+    if (looks_ahead &&
+        NextLineComesWithin(document.begun() ? kLookAheadTime : std::chrono::seconds(0), reader, console))
+      continue;
+    if (!send_held()) return Ending::kStopped;
   }
-  return console.in_buffer != nullptr && console.in_buffer->cut_short() ? Ending::kStopped : Ending::kEnd;
+  if (console.in_buffer != nullptr && console.in_buffer->cut_short()) return Ending::kStopped;
+  return send_held() ? Ending::kEnd : Ending::kStopped;
 }
 
 // A file can contain anything, so it keeps its bytes unless --text is given.
@@ -326,6 +374,7 @@ int SendMany(const Common& common, const EnqueueSettings& settings, const std::s
   const Ending read =
       lines ? SendLines(sender, settings, stopped, console) : SendNumbered(sender, settings, payload, stopped, console);
   const int code = sender.Finish(read == Ending::kEnd ? Extent::kAll : Extent::kUntilSignal, stopped);
+  if (read == Ending::kDocument) return kExitWrongUse;
   if (read != Ending::kUnreadable) return code;
   console.err << "fila: " << (lines ? "can't read the rest of stdin; the lines" : "the files before it")
               << " with an ACK were added, the rest was not" << std::endl;
@@ -449,17 +498,13 @@ int AwaitResult(const Common& common, const EnqueueSettings& settings, Console& 
   const std::string name = absl::StrCat("task ", Escape(request.task_id()));
   if (!ended.ok()) return Fail(console, absl::StrCat(name, " was added, but its end is unknown"), ended.status());
   if (common.format == Format::kJson) {
-    nlohmann::ordered_json json = ToJson(*ended);
+    nlohmann::ordered_json json = JsonWithResult(*ended);
     json["task_id"] = request.task_id();
     console.out << Print(json) << std::endl;
   }
   if (ended->end() == v1::TASK_END_DONE) {
-    if (!ended->result_problem().empty()) {
-      console.err << "fila: " << name
-                  << " is done, but its result is missing or incomplete: " << Escape(ended->result_problem())
-                  << std::endl;
-    }
-    if (common.format == Format::kJson) return kExitDone;
+    const int exit_code = ReportResultProblem(console, request.task_id(), ended->result_problem());
+    if (exit_code != kExitDone || common.format == Format::kJson) return exit_code;
     const bool ends_line = console.out_is_terminal && !ended->result().empty() && !ended->result().ends_with('\n');
     const absl::Status written = Write(console.out, DataForOut(console, ended->result()) + (ends_line ? "\n" : ""));
     if (written.ok()) return kExitDone;
@@ -482,9 +527,6 @@ bool MeantAsQueue(const Common& common, const std::string& word) {
 
 // For command lines that work, but that people type for something else.
 void NoteMisreadings(const Common& common, const EnqueueSettings& settings, const Console& console) {
-  if (settings.source_id != 0 && settings.task_id.empty()) {
-    Note(console, "--id names the sender, as --header source=", settings.source_id, " does; a task's id is --task-id");
-  }
   if (settings.queue.empty() && IsQueueName(settings.payload) && console.in_has_data &&
       MeantAsQueue(common, settings.payload)) {
     Note(console, "stdin was not read, because ", Quoted(settings.payload),
@@ -541,12 +583,6 @@ void DeclareEnqueue(Command fila) {
   auto& to = fila.New<EnqueueSettings>();
   const Command command = fila.Add("enqueue", "add tasks to a queue", to, RunEnqueue);
   command.Queue("--queue", to.queue, "queue [default]");
-  const auto take_sender = [&to](const std::string& text) {
-    const std::string problem = Store(text, NumberIn(text, 0, kAny), to.source_id);
-    return problem.empty() ? "" : problem + "; did you mean --task-id?";
-  };
-  command.Value("--id", "a number for the sender, stored in the header \"source\"; not the task's id", take_sender)
-      .Type("NUMBER");
   const Option payload = command.Text("--payload,payload", to.payload,
                                       "the payload; without it, or with -, each line of stdin becomes a task");
   command.Texts("--file", to.files, "add one task per file; - is all of stdin", FileProblem)
@@ -562,7 +598,9 @@ void DeclareEnqueue(Command fila) {
       .Excludes(as_text);
   command.Flag("--skip-blank", to.skip_blank, "skip lines of stdin that are empty or have only spaces and tabs");
   const Option delay = DeclareTaskFields(command, to.task);
-  command.Text("--task-id", to.task_id, "id of the task; adding it again has no effect [a new id]", TaskIdProblem);
+  command.Text("--task-id", to.task_id,
+               "id of the task; adding it again has no effect, unless it was cancelled or is dead [a new id]",
+               TaskIdProblem);
   command.Text("--set", to.set, "make the tasks members of this set; see fila set", SetProblem).Type("SET");
   const Option at = command.Value(
       "--at",
@@ -571,7 +609,8 @@ void DeclareEnqueue(Command fila) {
   at.Type("TIME").Excludes(delay);
   command.Number("--count", to.count, "add this many copies [1]", 1, kCountMax);
   command.Flag("--wait", to.until, EnqueueSettings::Until::kEnded,
-               "wait until the task is done, and print its result; exit code 1 if it fails for good");
+               "wait until the task is done, and print its result; exit code 1 if it fails for good, or its result is "
+               "incomplete");
   command.Check([&to, payload](const Console& console) { return ChooseSource(to, payload, console); });
 }
 

@@ -29,13 +29,14 @@ struct FailureSettings {
 constexpr int kFailedQueuesInARowMax = 3;
 constexpr char kQueuesLeftOut[] = "some queues were left out, because there are too many or one can't be read";
 
-absl::StatusOr<v1::ListFailuresResponse> FailuresEverywhere(client::Client& client, const FailureSettings& settings) {
+absl::StatusOr<v1::ListFailuresResponse> FailuresEverywhere(client::Client& client, const FailureSettings& settings,
+                                                            uint64_t limit) {
   const v1::TaskFilter filter = FilterOf(settings.tasks);
   v1::ListFailuresRequest request;
   if (filter.has_ended_from()) *request.mutable_ended_from() = filter.ended_from();
   if (filter.has_ended_before()) *request.mutable_ended_before() = filter.ended_before();
   request.set_cause(filter.cause());
-  request.set_max_causes(static_cast<uint32_t>(settings.tasks.limit));
+  request.set_max_causes(static_cast<uint32_t>(limit));
   request.set_max_tasks(settings.counted_max);
   return client.ListFailures(std::move(request));
 }
@@ -59,7 +60,8 @@ v1::Failure& MergeCause(const v1::Cause& cause, std::map<std::string, v1::Failur
 uint64_t FailedTasks(const v1::Failure& failure) { return failure.dead() + failure.retrying(); }
 
 // What ListFailures would answer if this were the only queue.
-absl::StatusOr<v1::ListFailuresResponse> FailuresOfQueue(client::Client& client, const FailureSettings& settings) {
+absl::StatusOr<v1::ListFailuresResponse> FailuresOfQueue(client::Client& client, const FailureSettings& settings,
+                                                         uint64_t limit) {
   v1::ListCausesRequest request;
   request.set_queue(settings.tasks.queue);
   request.set_max_causes(kPageSize);
@@ -91,7 +93,7 @@ absl::StatusOr<v1::ListFailuresResponse> FailuresOfQueue(client::Client& client,
   auto& failures = *listed.mutable_failures();
   std::stable_sort(failures.begin(), failures.end(),
                    [](const auto& one, const auto& other) { return FailedTasks(one) > FailedTasks(other); });
-  while (static_cast<uint64_t>(failures.size()) > settings.tasks.limit) failures.RemoveLast();
+  while (static_cast<uint64_t>(failures.size()) > limit) failures.RemoveLast();
   return listed;
 }
 
@@ -113,8 +115,9 @@ void NoteRemedies(const v1::Failure& first, const TasksSettings& tasks, const Co
 
 int RunFailureList(const Common& common, const FailureSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
-  const auto listed =
-      settings.tasks.queue.empty() ? FailuresEverywhere(client, settings) : FailuresOfQueue(client, settings);
+  const uint64_t limit = ListLimit(settings.tasks.limit, common.format, kPageSize);
+  const auto listed = settings.tasks.queue.empty() ? FailuresEverywhere(client, settings, limit)
+                                                   : FailuresOfQueue(client, settings, limit);
   if (!listed.ok()) return FailNamed(console, "failure list", listed.status());
   std::vector<std::vector<std::string>> rows = {{"cause", "retrying", "dead", "last failed", "queues", "example"}};
   const uint64_t counted = listed->dead() + listed->retrying();
@@ -138,7 +141,7 @@ int RunFailureList(const Common& common, const FailureSettings& settings, Consol
   }
   if (listed->queues_left_out()) Note(console, kQueuesLeftOut);
   if (common.format == Format::kPeople && shown > 0) NoteRemedies(listed->failures(0), settings.tasks, console);
-  return kExitDone;
+  return shown < counted ? ExitOfCutList(settings.tasks.limit, common.format) : kExitDone;
 }
 
 absl::Status RunRetriesOfCause(client::Client& client, const TasksSettings& tasks, uint64_t* changed) {
@@ -235,7 +238,7 @@ int RunRemedy(const Common& common, const FailureSettings& settings, Console& co
   if (!settings.tasks.queue.empty())
     return RemedyQueues(common, settings.tasks, console, remedy, {settings.tasks.queue});
   client::Client client(OptionsOf(common));
-  const auto listed = FailuresEverywhere(client, settings);
+  const auto listed = FailuresEverywhere(client, settings, kPageSize);
   if (!listed.ok()) return Fail(console, remedy.command, listed.status());
   std::set<std::string> queues(listed->incomplete_queues().begin(), listed->incomplete_queues().end());
   bool has_others = false;
@@ -268,7 +271,7 @@ void DeclareFailure(Command fila) {
         fila.Add("failures", "the same as fila failure list", to, RunFailureList)}) {
     list.Queue("--queue,queue", to.tasks.queue, "only this queue [all]");
     DeclareSpan(list, to.tasks, "failed");
-    list.Number("--limit", to.tasks.limit, "show at most this many causes [100]", 1, kPageSize);
+    list.Number("--limit", to.tasks.limit, "show at most this many causes [100, or 1000 with --json]", 1, kPageSize);
     list.Number("--max-tasks", to.counted_max, "stop counting after about this many tasks [100000]", 1, kCountMax);
   }
   const auto add = [&](const char* name, const char* help, const Remedy& remedy) {

@@ -13,6 +13,7 @@
 #include "client/cli/queues/queue_keys.h"
 #include "client/cli/queues/setting_notes.h"
 #include "client/cli/queues/task.h"
+#include "client/cli/queues/task_choice.h"
 #include "fila/pages.h"
 
 namespace fila::cli {
@@ -22,7 +23,7 @@ struct GroupArguments {
   std::string queue;
   std::string group;
   // list
-  uint32_t limit = 100;
+  std::optional<uint64_t> limit;
   bool restricted = false;
   // update
   std::optional<double> rate;
@@ -71,12 +72,16 @@ int RunGroupList(const Common& common, const GroupArguments& arguments, Console&
   request.set_queue(arguments.queue);
   request.set_group(arguments.group);
   request.set_only_restricted(arguments.restricted);
-  const auto listed = FullestGroups(client, std::move(request), arguments.limit);
+  const auto listed =
+      FullestGroups(client, std::move(request), static_cast<uint32_t>(ListLimit(arguments.limit, common.format)));
   if (!listed.ok()) return FailNamed(console, "group list", listed.status());
   std::vector<std::vector<std::string>> rows = {
       {"group", "tasks", "ready", "in progress", "own rate", "own max leased", "held by"}};
   for (const v1::GroupSummary& group : listed->groups()) {
-    if (common.format == Format::kJson) console.out << Print(ToJson(group)) << '\n';
+    if (common.format == Format::kJson) {
+      console.out << Print(ToJson(group)) << '\n';
+      continue;
+    }
     rows.push_back({group.group(), absl::StrCat(group.tasks()), absl::StrCat(group.ready()),
                     absl::StrCat(group.in_progress()), OwnRate(group.settings(), "-"), OwnLimit(group.settings(), "-"),
                     HoldsOf(group)});
@@ -86,8 +91,8 @@ int RunGroupList(const Common& common, const GroupArguments& arguments, Console&
   }
   console.out.flush();
   if (std::cmp_greater(listed->total_groups(), listed->groups_size())) {
-    console.err << "fila: these are the fullest of " << listed->total_groups() << " groups; --limit 0 shows all"
-                << std::endl;
+    console.err << "fila: " << (listed->groups_size() == 1 ? "this is" : "these are") << " the fullest of "
+                << listed->total_groups() << " groups; --limit 0 shows all" << std::endl;
   }
   return kExitDone;
 }
@@ -175,7 +180,7 @@ void DeclareGroup(Command fila) {
   list.Queue("--queue,queue", to.queue, "queue [default]");
   list.Text("--group,group", to.group, "only this group", NameProblem);
   list.Flag("--restricted", to.restricted, "only groups that are held, or have settings of their own");
-  list.Number("--limit", to.limit, "show at most this many; 0: all [100]", 0, kCountMax);
+  list.Number("--limit", to.limit, "show at most this many; 0: all [100, or all with --json]", 0, kCountMax);
   const auto add = [&](const char* name, const char* help, Command::Runner<GroupArguments> run) {
     const Command command = group.Add(name, help, to, run);
     command.Queue("--queue,queue", to.queue, "the queue").Required();

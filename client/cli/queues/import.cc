@@ -20,7 +20,7 @@
 #include "client/cli/queues/json_objects.h"
 #include "client/cli/queues/saved_task.h"
 #include "client/cli/queues/task.h"
-#include "client/cli/queues/task_choice.h"
+#include "client/cpp/base/call_ids.h"
 #include "client/cpp/base/failure.h"
 #include "client/cpp/base/warning_log.h"
 #include "common/proto/proto_time.h"
@@ -54,15 +54,16 @@ constexpr Count kWithoutKey{"added_without_replace_key", "  without their replac
 constexpr Count kWithoutWait{"added_without_wait", "  without their retry delay or snooze",
                              " (to keep FIFO groups in order)"};
 constexpr Count kAlreadyThere{"already_there", "already there"};
-constexpr Count kAlreadyEnded{"already_ended", "already done or cancelled here"};
+constexpr Count kAlreadyEnded{"already_ended", "already done or replaced here"};
 constexpr Count kAlreadyDead{"already_dead", "already dead here", " (fila dlq redrive runs them again)"};
 constexpr Count kDead{"skipped_dead", "skipped, dead", " (--include-dead runs them again)"};
 constexpr Count kExpired{"skipped_expired", "skipped, expired", " (--include-dead runs them anyway)"};
+constexpr Count kExpiring{"skipped_expiring", "skipped, due after their expiry", " (--include-dead runs them anyway)"};
 constexpr Count kEnded{"skipped_ended", "skipped, done or cancelled"};
 constexpr Count kConflicts{"conflicts", "not added, id taken", " (change their task_id in the file to add them)"};
 constexpr std::array kSummary = {&kAdded,        &kWithoutSet,   &kWithoutKey,  &kWithoutWait,
                                  &kAlreadyThere, &kAlreadyEnded, &kAlreadyDead, &kDead,
-                                 &kExpired,      &kEnded,        &kConflicts};
+                                 &kExpired,      &kExpiring,     &kEnded,       &kConflicts};
 
 // A task that was read and is not counted yet.
 struct Pending {
@@ -74,6 +75,7 @@ struct Pending {
   const Count* skipped = nullptr;
   bool without_set = false;
   bool without_wait = false;
+  bool expires_first = false;  // before it is due, so it can only run without its ttl
 };
 
 // A queue that gets tasks.
@@ -100,7 +102,8 @@ v1::NewTask TaskToSend(const Pending& pending, const ImportSettings& settings) {
   // With its key, a saved task would cancel a newer one.
   if (!settings.keep_replace_keys) task.clear_replace_key();
   const absl::Duration left = pending.saved.expires - absl::Now();
-  if (left != absl::InfiniteDuration() && (left > absl::ZeroDuration() || !settings.include_dead)) {
+  if (left != absl::InfiniteDuration() && !pending.expires_first &&
+      (left > absl::ZeroDuration() || !settings.include_dead)) {
     // The expiry moves too, so that the shift takes none of the time in which the task can run.
     *task.mutable_ttl() = ToProto(std::clamp(left + pending.shift, absl::Seconds(1), kScheduleMax));
   }
@@ -147,11 +150,7 @@ class Importer {
       progress_.Say("the input has no tasks");
       return kExitNothing;
     }
-    if (counted_ == TasksSettings().limit) {
-      progress_.Say(
-          absl::StrCat("the input has exactly ", counted_, " tasks; fila task list stops there without --limit 0"));
-    }
-    return counts_[&kConflicts] > 0 ? kExitFailed : kExitDone;
+    return counts_[&kConflicts] + counts_[&kAlreadyDead] > 0 ? kExitFailed : kExitDone;
   }
 
  private:
@@ -229,6 +228,7 @@ class Importer {
       }
     }
     if (pending.due == absl::InfinitePast()) return absl::OkStatus();
+    if (saved.expires <= pending.due) pending.expires_first = true;
     pending.shift = target.due_orders[pending.fifo_group].TimeFor(pending.due) - pending.due;
     if (pending.fifo_group.empty()) pending.shift = std::min(pending.shift, kShiftMax);
     return absl::OkStatus();
@@ -247,7 +247,11 @@ class Importer {
       pending.skipped = WhySkipped(pending.saved, settings_);
       if (pending.skipped != nullptr) continue;
       if (absl::Status chosen = ChooseDue(pending, target); !chosen.ok()) return chosen;
-      *request.add_tasks() = TaskToSend(pending, settings_);
+      if (pending.expires_first && !settings_.include_dead) {
+        pending.skipped = &kExpiring;
+        continue;
+      }
+      (*request.add_tasks() = TaskToSend(pending, settings_)).set_request_id(request_id_);
       sent.push_back(&pending);
     }
     std::vector<const Count*> answers;
@@ -259,9 +263,7 @@ class Importer {
       for (const absl::StatusOr<client::Enqueued>& result : *results) {
         if (!result.ok()) return result.status();
         const Pending& pending = *sent.at(answers.size());
-        // The node would warn about a delay that nobody has asked for.
-        const bool expires_in_snooze = pending.saved.expires <= pending.saved.group_due;
-        if (!result->receipt.duplicate() && !expires_in_snooze) warnings_.Read(result->receipt);
+        if (!result->receipt.duplicate()) warnings_.Read(result->receipt);
         answers.push_back(CountOf(result->receipt));
         if (pending.due == absl::InfinitePast()) continue;
         target.due_orders[pending.fifo_group].Add(pending.due, pending.due + pending.shift + took);
@@ -275,7 +277,11 @@ class Importer {
 
   // Deals with a refusal of the first pending task. Returns an error if the import has to stop.
   absl::Status GetPast(const absl::Status& refusal) {
-    const Pending& first = pending_.front();
+    Pending& first = pending_.front();
+    // The node's clock can differ from ours.
+    if (client::ReasonOf(refusal) == "EXPIRES_BEFORE_DUE" && !std::exchange(first.expires_first, true)) {
+      return absl::OkStatus();
+    }
     if (client::IsSetNotOpen(refusal) && !first.without_set) {
       for (Pending& other : pending_) other.without_set |= other.saved.task.set() == first.saved.task.set();
       return absl::OkStatus();
@@ -294,15 +300,26 @@ class Importer {
       return absl::OkStatus();
     }
     if (!absl::IsAlreadyExists(refusal)) return refusal;
-    if (!found.ok() && IsFollowUp(first.saved)) {
-      progress_.Say(absl::StrCat(Place(first.line), ": queue ", queue_, " already has the follow-up ",
-                                 first.saved.task.task_id(), "; could not read it to compare the payloads"));
-      CountFirst(&kAlreadyThere);
-      return absl::OkStatus();
-    }
+    if (!found.ok() && IsFollowUp(first.saved)) return CountUnreadFollowUp();
     progress_.Say(absl::StrCat(Place(first.line), ": not added: queue ", queue_, " has a task ",
                                first.saved.task.task_id(), " with another payload or other headers"));
     CountFirst(&kConflicts);
+    return absl::OkStatus();
+  }
+
+  // The permission to enqueue is enough to learn how a task has ended.
+  absl::Status CountUnreadFollowUp() {
+    const Pending& first = pending_.front();
+    v1::WaitTaskRequest request;
+    request.set_queue(queue_);
+    request.set_task_id(first.saved.task.task_id());
+    const auto ended = client_.WaitTask(std::move(request));
+    if (!ended.ok()) return ended.status();
+    progress_.Say(absl::StrCat(Place(first.line), ": queue ", queue_, " already has the follow-up ",
+                               first.saved.task.task_id(), "; could not read it to compare the payloads"));
+    CountFirst(ended->end() == v1::TASK_END_UNSPECIFIED ? &kAlreadyThere
+               : ended->end() == v1::TASK_END_DEAD      ? &kAlreadyDead
+                                                        : &kAlreadyEnded);
     return absl::OkStatus();
   }
 
@@ -351,6 +368,7 @@ class Importer {
   Progress progress_;
   client::WarningLog warnings_;  // only for new tasks, because the summary explains the others
   client::Client client_;
+  const std::string request_id_ = client::MakeRequestId();  // of all tasks, because batches are split and sent again
   std::deque<Pending> pending_;
   size_t pending_bytes_ = 0;
   std::string queue_;  // of all pending tasks
@@ -391,8 +409,9 @@ void DeclareImport(Command task) {
                return text.empty() ? "the name is empty" : QueueProblem(text);
              })
       .Type("QUEUE");
-  command.Flag("--include-dead", to.include_dead,
-               "also run dead letters and expired tasks; done and cancelled ones are always skipped");
+  command.Flag(
+      "--include-dead", to.include_dead,
+      "also run dead letters, and tasks that expire before they can run; done and cancelled ones are always skipped");
   command.Flag("--keep-replace-keys", to.keep_replace_keys,
                "let a saved task replace the queue's task with its key, even a newer one");
   command.Check([&to](const Console& console) {

@@ -66,6 +66,18 @@ std::optional<absl::StatusOr<std::string>> LineReader::Read() {
   return std::string(*text);
 }
 
+bool LineReader::AwaitLine(const std::function<bool()>& await_more) {
+  try {
+    while (!ended_ && buffer_.size() - begin_ <= kLineBytesMax && buffer_.find('\n', begin_) == std::string::npos) {
+      if (!await_more()) return false;
+      Fill();
+    }
+  } catch (const std::ios_base::failure&) {
+    return false;  // Next reports it
+  }
+  return true;
+}
+
 std::optional<absl::StatusOr<std::string>> LineReader::Next() {
   try {
     return Read();

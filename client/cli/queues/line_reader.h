@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <streambuf>
 #include <string>
@@ -23,6 +24,8 @@ class LineReader {
   // Nothing at the end of the input. INVALID_ARGUMENT for a line to skip. Any other error ends the input, and has words
   // that can follow its name.
   std::optional<absl::StatusOr<std::string>> Next();
+  // Reads ahead until Next would not wait. Gives up if `await_more`, which is called before each read, returns false.
+  bool AwaitLine(const std::function<bool()>& await_more);
   // The number of the last line, from 1.
   uint64_t line() const { return line_; }
 

@@ -10,10 +10,6 @@ void NoteTaskFind(const Console& console, const std::string& task_id) {
   Note(console, "to look in all queues: fila task find ", task_id.starts_with('-') ? "-- " : "", ShellWord(task_id));
 }
 
-std::string NumberOf(uint64_t number, const char* noun) {
-  return absl::StrCat(number, " ", noun, number == 1 ? "" : "s");
-}
-
 std::optional<v1::GetQueueStatsResponse> StatsForNotes(client::Client& client, const std::string& queue) {
   v1::GetQueueStatsRequest ask;
   ask.set_queue(queue);

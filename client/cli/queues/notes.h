@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/command.h"
 #include "client/cli/base/output.h"
+#include "common/text/plural.h"
 
 namespace fila::cli {
 
@@ -22,9 +23,6 @@ void Note(const Console& console, const Words&... words) {
 
 // For a task that is not in the default queue, if the user has named no queue.
 void NoteTaskFind(const Console& console, const std::string& task_id);
-
-// "1 task", "2 tasks"
-std::string NumberOf(uint64_t number, const char* noun);
 
 std::optional<v1::GetQueueStatsResponse> StatsForNotes(client::Client& client, const std::string& queue);
 // The first one that matches.

@@ -7,12 +7,15 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "client/cli/post/webhook.h"
 #include "common/proto/proto_time.h"
 #include "common/text/names.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {
 namespace {
+
+constexpr char kCutListKey[] = "incomplete";
 
 // The fields of one object. A null counts as absent. `status` keeps the first mistake.
 struct Fields {
@@ -69,6 +72,8 @@ void ReadContent(const Fields& fields, v1::NewTask& task) {
 
 void ReadWaits(const Fields& fields, SavedTask& saved) {
   bool has_delay = false;  // a slow redrive gives one to a task that has attempts
+  bool has_pause = false;
+  bool behind_key = false;
   if (const nlohmann::json* waits = fields.Find("waits_for"); waits != nullptr && waits->is_array()) {
     for (const nlohmann::json& object : *waits) {
       const Fields wait{.object = object, .status = fields.status};
@@ -77,10 +82,14 @@ void ReadWaits(const Fields& fields, SavedTask& saved) {
         return kind != nullptr && *kind == v1::WaitKind_Name(wanted);
       };
       if (is(v1::WAIT_KIND_DELAY)) has_delay = true;
+      if (is(v1::WAIT_KIND_RETRY) || is(v1::WAIT_KIND_SNOOZE)) has_pause = true;
+      if (is(v1::WAIT_KIND_KEY)) behind_key = true;
       if (is(v1::WAIT_KIND_GROUP_ORDER)) saved.in_fifo_group = true;
       if (is(v1::WAIT_KIND_GROUP_SNOOZE)) saved.group_due = wait.Time("until").value_or(saved.group_due);
     }
   }
+  // Its due time is then only the end of another task's lease.
+  if (behind_key && !has_delay && !has_pause) saved.due = absl::InfinitePast();
   const bool snoozed = fields.IsPositive("snoozes");
   const nlohmann::json* retrying = fields.Find("retrying");  // older files lack it
   saved.begun = saved.state == v1::TASK_STATE_LEASED ||
@@ -123,6 +132,11 @@ void ReadDetails(const Fields& fields, SavedTask& saved) {
   saved.task.set_replace_key(fields.Text("replace_key"));
   ReadTimes(fields, saved);
   ReadWaits(fields, saved);
+  saved.task.set_webhook_id(fields.Text("webhook_id"));
+  // The import changes the enqueue time, and perhaps the queue, so the id that follows from them must be kept.
+  if (saved.task.webhook_id().empty() && saved.enqueued != absl::InfinitePast()) {
+    saved.task.set_webhook_id(DerivedWebhookId(saved.queue, saved.task.task_id(), ToProto(saved.enqueued)));
+  }
 }
 
 absl::Status WrongListing(const char* why) {
@@ -131,9 +145,14 @@ absl::Status WrongListing(const char* why) {
 
 }  // namespace
 
+std::string CutListLine() { return nlohmann::json{{kCutListKey, "fila task list failed here"}}.dump(); }
+
 absl::StatusOr<SavedTask> ReadSavedTask(const nlohmann::json& object) {
   absl::Status status;
   const Fields outer{.object = object, .status = status};
+  if (outer.Find(kCutListKey) != nullptr) {
+    return absl::InvalidArgumentError("the listing failed here, so the input lacks tasks; save them again");
+  }
   if (outer.Find("payload") == nullptr && outer.Find("payload_base64") == nullptr) {
     return WrongListing("there is no \"payload\"");
   }
@@ -158,6 +177,8 @@ bool IsFollowUp(const SavedTask& saved) {
 
 bool IsSameTask(const SavedTask& saved, const v1::GetTaskResponse& found) {
   const auto& headers = saved.task.headers();
+  // Nothing will do the work of a cancelled one, unless it was replaced.
+  if (found.task().state() == v1::TASK_STATE_CANCELLED && found.task().replaced_by().empty()) return false;
   // A task that has ended has lost its content. For a set's follow-up, the queue can't compare it either.
   if (found.task().state() == v1::TASK_STATE_ACKED || found.task().state() == v1::TASK_STATE_CANCELLED) {
     return IsFollowUp(saved) && saved.enqueued == FromProto(found.task().enqueue_time());

@@ -24,6 +24,9 @@ struct SavedTask {
   v1::NewTask task;            // without deliver_at and ttl, which depend on where and when it is sent
 };
 
+// The last line of a listing that has failed halfway. ReadSavedTask refuses it.
+std::string CutListLine();
+
 // INVALID_ARGUMENT names the first field that is wrong. Ignores unknown fields, because later releases add some.
 absl::StatusOr<SavedTask> ReadSavedTask(const nlohmann::json& object);
 

@@ -19,6 +19,7 @@
 #include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/notes.h"
 #include "client/cli/queues/task_choice.h"
+#include "client/cli/queues/task_result.h"
 #include "common/base/uuid.h"
 #include "common/proto/proto_time.h"
 #include "nlohmann/json.hpp"
@@ -63,6 +64,7 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
   if (!task.group().empty()) facts.push_back({"group", task.group()});
   if (!task.set().empty()) facts.push_back({"set", task.set()});
   if (!task.replace_key().empty()) facts.push_back({"replace key", task.replace_key()});
+  if (!task.webhook_id().empty()) facts.push_back({"webhook id", task.webhook_id()});
   if (!task.replaced_by().empty()) facts.push_back({"replaced by", task.replaced_by()});
   if (task.snoozes() > 0) facts.push_back({"snoozes", absl::StrCat(task.snoozes())});
   if (!task.snooze_reason().empty()) facts.push_back({"last snooze", task.snooze_reason()});
@@ -102,11 +104,11 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
       console.out << '\n' << title << ":\n" << text << (text.ends_with('\n') ? "" : "\n");
     };
     print("payload", got.payload());
-    if (!got.result().empty()) print("result", got.result());
+    if (!WholeResult(got).empty()) print("result", got.result());
     return;
   }
   const bool ended = task.state() == v1::TASK_STATE_ACKED || task.state() == v1::TASK_STATE_CANCELLED;
-  const std::string& text = ended ? got.result() : got.payload();
+  const std::string text = ended ? WholeResult(got) : got.payload();
   if (!ended || !text.empty()) console.out << '\n' << DataForOut(console, text) << '\n';
 }
 
@@ -149,12 +151,12 @@ int RunTaskGet(const Common& common, const TaskSettings& settings, Console& cons
   const auto got = client.GetTask(std::move(request));
   if (!got.ok()) return FailForTask(settings, console, "task get", got.status());
   if (common.format == Format::kJson) {
-    console.out << Print(ToJson(*got)) << '\n';
+    console.out << Print(JsonWithResult(*got)) << '\n';
   } else {
     PrintTask(*got, console);
   }
   console.out.flush();
-  return kExitDone;
+  return ReportResultProblem(console, settings.task_id, got->result_problem());
 }
 
 std::string StatusText(const v1::GetTaskStatusResponse& status, const Console& console) {
@@ -169,7 +171,7 @@ std::string StatusText(const v1::GetTaskStatusResponse& status, const Console& c
   if (!status.reason().empty()) facts.push_back({"why", status.reason()});
   if (!status.result_problem().empty()) facts.push_back({"result", status.result_problem()});
   return Table(facts, Numbers::kLeft) +
-         (status.result().empty() ? "" : "\n" + DataForOut(console, status.result()) + "\n");
+         (WholeResult(status).empty() ? "" : "\n" + DataForOut(console, status.result()) + "\n");
 }
 
 int RunTaskStatus(const Common& common, const TaskSettings& settings, Console& console) {
@@ -179,8 +181,9 @@ int RunTaskStatus(const Common& common, const TaskSettings& settings, Console& c
   request.set_task_id(settings.task_id);
   const auto status = client.GetTaskStatus(std::move(request));
   if (!status.ok()) return FailForTask(settings, console, "task status", status.status());
-  return Report<v1::GetTaskStatusResponse>(common, console, "task status", status,
-                                           [&console](const auto& got) { return StatusText(got, console); });
+  console.out << (common.format == Format::kJson ? Print(JsonWithResult(*status)) + "\n" : StatusText(*status, console))
+              << std::flush;
+  return ReportResultProblem(console, settings.task_id, status->result_problem());
 }
 
 int RunTaskRerun(const Common& common, const TaskSettings& settings, Console& console) {

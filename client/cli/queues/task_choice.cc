@@ -42,6 +42,15 @@ std::string TakePastTime(const std::string& text, PastTime& to) {
 
 }  // namespace
 
+uint64_t ListLimit(std::optional<uint64_t> given, Format format, uint64_t of_json) {
+  constexpr uint64_t kOfTable = 100;
+  return given.value_or(format == Format::kJson ? of_json : kOfTable);
+}
+
+int ExitOfCutList(std::optional<uint64_t> given, Format format) {
+  return format == Format::kJson && !given.has_value() ? kExitFailed : kExitDone;
+}
+
 v1::TaskFilter FilterOf(const TasksSettings& settings) {
   v1::TaskFilter filter;
   for (const std::string& name : settings.states) {
@@ -66,7 +75,7 @@ v1::TaskFilter FilterOf(const TasksSettings& settings) {
   filter.set_cause(settings.cause);
   if (settings.cause.empty() || ChoosesOnly(settings, "retrying")) return filter;
   filter.clear_states();
-  filter.add_states(v1::TASK_STATE_DEAD_OF_CAUSE);
+  filter.add_states(v1::TASK_STATE_DEAD);
   return filter;
 }
 

@@ -38,12 +38,17 @@ struct TasksSettings {
   uint64_t history_number = 0;
   bool in_history = false;  // even without states
 
-  uint64_t limit = 100;  // to list; 0: all
+  std::optional<uint64_t> limit;  // to list; 0: all
   bool with_payload = false;
   bool all_queues = false;  // to list
   bool all = false;
   bool dry_run = false;
 };
+
+// How many items a listing shows; 0 means all. People get a screenful or two by default, and scripts get `of_json`.
+uint64_t ListLimit(std::optional<uint64_t> given, Format format, uint64_t of_json = 0);
+// The exit code of a listing that has left items out. A script must not take it for the whole, unless it set the limit.
+int ExitOfCutList(std::optional<uint64_t> given, Format format);
 
 v1::TaskFilter FilterOf(const TasksSettings& settings);
 // Whether the options say which tasks: by id, by a filter, or with --all.

@@ -11,6 +11,7 @@
 #include "client/cli/base/table.h"
 #include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/notes.h"
+#include "client/cli/queues/saved_task.h"
 #include "client/cli/queues/task.h"
 #include "client/cli/queues/task_choice.h"
 #include "common/proto/proto_time.h"
@@ -111,7 +112,9 @@ int ChangeTasks(const Common& common, const TasksSettings& settings, Console& co
     }
     const absl::StatusOr<Response> response = (client.*call)(request);
     if (!response.ok()) {
-      if (changed > 0) console.err << "fila: task " << command << ": " << changed << " tasks are done, then:\n";
+      if (changed > 0)
+        console.err << "fila: task " << command << ": " << NumberOf(changed, "task is", "tasks are")
+                    << " done, then:\n";
       const int exit_code = FailNamed(console, "task " + command, response.status());
       if (exit_code == kExitNothing) Leftovers(common, console, settings.queue).QueueAmongIds(settings);
       return exit_code;
@@ -146,7 +149,8 @@ absl::StatusOr<std::vector<std::string>> QueuesToList(client::Client& client, co
 // Shows the chosen tasks of one queue. Returns whether --limit has cut the list short.
 absl::StatusOr<bool> ListQueue(client::Client& client, const std::string& queue, const TasksSettings& settings,
                                Format format, const std::function<void(const v1::ListedTask&)>& show) {
-  uint64_t left = settings.limit == 0 ? std::numeric_limits<uint64_t>::max() : settings.limit;
+  const uint64_t limit = ListLimit(settings.limit, format);
+  uint64_t left = limit == 0 ? std::numeric_limits<uint64_t>::max() : limit;
   v1::ListTasksRequest request;
   request.set_queue(queue);
   *request.mutable_filter() = FilterOf(settings);
@@ -190,7 +194,11 @@ int RunTaskList(const Common& common, const TasksSettings& settings, Console& co
   for (const std::string& queue : *queues) {
     const absl::StatusOr<bool> cut = ListQueue(client, queue, settings, common.format, show);
     if (settings.all_queues && absl::IsNotFound(cut.status())) continue;  // deleted meanwhile
-    if (!cut.ok()) return FailNamed(console, "task list", cut.status());
+    if (!cut.ok()) {
+      // A pipe or a file hides the exit code from the import.
+      if (found && common.format == Format::kJson && settings.with_payload) console.out << CutListLine() << std::endl;
+      return FailNamed(console, "task list", cut.status());
+    }
     cut_short = cut_short || *cut;
   }
   if (common.format == Format::kPeople) {
@@ -200,8 +208,9 @@ int RunTaskList(const Common& common, const TasksSettings& settings, Console& co
   if (ended && !found && !settings.all_queues) NoteMissingHistory(client, settings.queue, console);
   if (!found) NoteCauseWithoutState(settings, console);
   if (cut_short) {
-    console.err << "fila: only the first " << settings.limit << (settings.all_queues ? " of each queue" : "")
-                << " are shown; --limit 0 shows all" << std::endl;
+    const uint64_t limit = ListLimit(settings.limit, common.format);
+    Note(console, "only the first", limit == 1 ? "" : absl::StrCat(" ", limit),
+         settings.all_queues ? " of each queue" : "", limit == 1 ? " is" : " are", " shown; --limit 0 shows all");
   }
   return kExitDone;
 }
@@ -297,7 +306,7 @@ void DeclareTasks(Command task) {
   });
   list.Flag("--payload", to.with_payload,
             "show payloads even if they are not text; with --json: whole, and with headers");
-  list.Number("--limit", to.limit, "show at most this many; 0: all [100]", 0, kAny);
+  list.Number("--limit", to.limit, "show at most this many; 0: all [100, or all with --json]", 0, kAny);
   list.Flag("--all-queues", to.all_queues, "show the tasks of every queue; --limit applies to each");
   const Command cancel = add_change("cancel", "cancel tasks: they are never delivered again", RunTaskCancel);
   add_states(cancel, {"ready", "leased", "delayed", "retrying", "dead"});

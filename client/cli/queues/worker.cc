@@ -8,6 +8,7 @@
 #include "client/cli/base/options.h"
 #include "client/cli/base/table.h"
 #include "common/text/cut_text.h"
+#include "common/text/plural.h"
 #include "fila/pages.h"
 #include "nlohmann/json.hpp"
 
@@ -82,8 +83,8 @@ struct WorkerTotals {
 std::string DescribeWorkers(const WorkerListSettings& settings, WorkerRows rows, const WorkerTotals& totals) {
   if (totals.workers == 0) return settings.queue.empty() ? "no workers\n" : "no workers for " + settings.queue + "\n";
   std::string text = rows.size() > 1 ? Table(std::move(rows), Numbers::kLeft) : "";
-  absl::StrAppend(&text, totals.workers, totals.workers == 1 ? " worker, " : " workers, ", totals.waiting, " waiting; ",
-                  totals.leased, totals.leased == 1 ? " task" : " tasks", " leased\n");
+  absl::StrAppend(&text, NumberOf(totals.workers, "worker"), ", ", totals.waiting, " waiting; ",
+                  NumberOf(totals.leased, "task"), " leased\n");
   if (settings.show == WorkerListSettings::Show::kTasks && totals.tasks_shown < totals.leased) {
     absl::StrAppend(&text, "(at most 10 tasks per worker, and only of queues that you administer)\n");
   }

@@ -22,7 +22,7 @@ void NoteLeftBehind(const Common& common, const std::string& queue, Console& con
   }
   if (counts.empty()) return;
   console.err << "fila: work: queue " << queue << " still has tasks (" << absl::StrJoin(counts, ", ")
-              << "); to print them: fila task list --queue " << queue << " --json --payload --limit 0" << std::endl;
+              << "); to print them: fila task list --queue " << queue << " --json --payload" << std::endl;
 }
 
 }  // namespace fila::cli

@@ -35,7 +35,7 @@ void AppendBytes(std::string& json, std::string_view start, const std::string& b
 
 std::string TaskJson(const v1::LeasedTask& task) {
   using google::protobuf::util::TimeUtil;
-  constexpr size_t kUsualFieldsBytes = 432;
+  constexpr size_t kUsualFieldsBytes = 448;
   std::string json;
   json.reserve(task.payload().size() + kUsualFieldsBytes);
   AppendString(json, R"({"queue":)", task.queue());
@@ -60,6 +60,7 @@ std::string TaskJson(const v1::LeasedTask& task) {
   absl::StrAppend(&json, R"(,"last_attempt":)", task.last_attempt() ? "true" : "false");
   if (task.has_lease_duration()) AppendString(json, R"(,"lease_duration":)", TimeUtil::ToString(task.lease_duration()));
   if (task.has_checkpoint()) AppendBytes(json, R"(,"checkpoint)", task.checkpoint());
+  AppendString(json, R"(,"webhook_id":)", task.webhook_id());
   json += '}';
   return json;
 }

@@ -23,6 +23,7 @@
 #include "client/cli/work/task_printer.h"
 #include "client/cli/work/turns.h"
 #include "common/proto/proto_time.h"
+#include "common/text/plural.h"
 #include "fila/worker.h"
 
 namespace fila::cli {
@@ -99,7 +100,7 @@ class TaskHandler {
   Verdict Handle(const v1::LeasedTask& task, const std::stop_token& stop, client::Worker& worker) {
     if (!prints()) {
       const Turns::Turn turn(turns_, task.task_id(), stop);
-      if (!turn.held()) return Verdict::Retry("");  // the worker sends no verdict after a stop
+      if (!turn.held()) return Verdict::Retry("");  // the worker sends no failure after a stop
       return shell_.has_value() ? RunCommand(task, stop, worker) : Post(task, stop, worker);
     }
     worker_ = &worker;
@@ -120,9 +121,9 @@ class TaskHandler {
   void Stop() {
     const size_t running = turns_.taken();
     if (!console_.err_is_terminal || running == 0) return;
-    progress_.Write(absl::StrCat("fila: work: waiting for ", running,
-                                 poster_ ? " open request(s)" : " running command(s)",
-                                 "; press Ctrl-C again to end them\n"));
+    progress_.Write(absl::StrCat("fila: work: waiting for ",
+                                 NumberOf(running, poster_ ? "open request" : "running command"),
+                                 "; press Ctrl-C again to end ", running == 1 ? "it\n" : "them\n"));
   }
 
   // Called at the second signal. Ends the commands or requests, so that their tasks are returned.
@@ -189,8 +190,10 @@ class TaskHandler {
     }
     if (!ended.ok()) Count(Fail(console_, "work", ended));
     if (worker.left_leased() > 0) {
-      console_.err << "fila: work: " << worker.left_leased()
-                   << " tasks could not be returned; other workers get them when their leases expire" << std::endl;
+      console_.err << "fila: work: " << NumberOf(worker.left_leased(), "task") << " could not be returned; "
+                   << (worker.left_leased() == 1 ? "another worker gets it when its lease expires"
+                                                 : "other workers get them when their leases expire")
+                   << std::endl;
       if (!stopped) Count(kExitFailed);
     }
     if (unusable_) {
@@ -200,9 +203,9 @@ class TaskHandler {
     }
     const uint64_t handled = worker.handled();
     if (stopped && handled < settings_.count) {
-      console_.err << "fila: work: stopped by a signal: " << handled << " of " << settings_.count
-                   << " tasks were handled, " << acked_ << " acknowledged, " << nacked_ + worker.returned()
-                   << " returned" << std::endl;
+      console_.err << "fila: work: stopped by a signal: " << handled << " of " << NumberOf(settings_.count, "task")
+                   << (handled == 1 || settings_.count == 1 ? " was" : " were") << " handled, " << acked_
+                   << " acknowledged, " << nacked_ + worker.returned() << " returned" << std::endl;
       return exit_code_ == kExitDone ? kExitStopped : exit_code_;
     }
     if (console_.err_is_terminal && settings_.count != 1 && handled > 0) SumUp();
@@ -337,15 +340,16 @@ class TaskHandler {
       return Count(Fail(console_, absl::StrCat(what, done, ", so it may be delivered again"), status.status()));
     }
     console_.err << "fila: " << Escape(what) << " was not " << (nack ? "returned" : "acknowledged")
-                 << ": its lease had expired, or an operator cancelled or released the task ["
-                 << v1::AckStatus_Name(*status) << "]" << std::endl;
+                 << (nack ? ": its lease had expired" : ": its lease had expired and it was delivered again")
+                 << ", or it timed out, or an operator cancelled or released it [" << v1::AckStatus_Name(*status) << "]"
+                 << std::endl;
     Count(kExitFailed);
   }
 
   void SumUp() {
     const absl::Duration took = absl::Now() - began_;
-    console_.err << "fila: work: " << acked_ << " tasks acknowledged";
-    if (nacked_ > 0) console_.err << ", " << nacked_ << " attempts failed";
+    console_.err << "fila: work: " << NumberOf(acked_, "task") << " acknowledged";
+    if (nacked_ > 0) console_.err << ", " << NumberOf(nacked_, "attempt") << " failed";
     console_.err << absl::StreamFormat(" in %.1f s (%s/s)", absl::ToDoubleSeconds(took),
                                        Rate(static_cast<double>(acked_) / absl::ToDoubleSeconds(took)))
                  << std::endl;

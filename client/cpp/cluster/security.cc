@@ -13,6 +13,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "common/text/escape.h"
 #include "common/text/text_file.h"
 
 // New versions of gRPC deprecate the only way to watch certificate files that version 1.51 has.
@@ -31,7 +32,7 @@ constexpr std::chrono::seconds kLookInterval{1};
 constexpr std::chrono::seconds kReplacingMax{10};
 
 absl::Status Wrong(const std::string& path, absl::string_view what) {
-  return absl::InvalidArgumentError(absl::StrCat(path, ": ", what));
+  return absl::InvalidArgumentError(absl::StrCat(EscapeLine(path), ": ", what));
 }
 
 absl::Status Lacks(const std::string& path, const std::string& text, absl::string_view what) {

@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/text/plural.h"
 #include "fila/client.h"
 
 namespace fila::client {
@@ -96,9 +97,10 @@ std::string Survey::Describe() const {
   const size_t needed = members.size() / 2 + 1;
   if (there >= needed && led) return "";
   if (members.size() == 1 && there == 1) return absl::StrCat("the only voter does not lead yet", conditions, warnings);
-  return absl::StrCat(there, " of ", members.size(), there == 1 ? " nodes responds, " : " nodes respond, ",
-                      there < needed ? absl::StrCat(needed, " are needed") : "but they have not elected a leader yet",
-                      missing.empty() ? "" : absl::StrCat("; ", Nodes(missing), " unreachable"), conditions, warnings);
+  return absl::StrCat(
+      there, " of ", NumberOf(members.size(), "node"), there == 1 ? " responds, " : " respond, ",
+      there < needed ? NumberOf(needed, "is needed", "are needed") : "but they have not elected a leader yet",
+      missing.empty() ? "" : absl::StrCat("; ", Nodes(missing), " unreachable"), conditions, warnings);
 }
 
 std::string WarningsAboutPeers(const v1::GetClusterStatusResponse& answer) {

@@ -28,10 +28,13 @@ struct CallPlan {
   absl::Duration timeout;  // retries included
   Effect effect = Effect::kWrite;
   Load load = Load::kCall;
+  std::function<bool()> held = nullptr;  // asked before each attempt, which waits while it returns true
 };
 
 // Don't start an attempt with less time than this: a node refuses calls that it could not answer in time.
 inline constexpr absl::Duration kAttemptTimeMin = absl::Milliseconds(50);
+
+inline constexpr absl::Duration kHeldCallPause = absl::Milliseconds(20);
 
 // What is known about a finished call, besides its response or error.
 struct CallNotes {
@@ -57,7 +60,7 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
 
   // Calls `done` exactly once, on a thread of gRPC or on the client's loop. Cancel on the returned call ends it early
   // with CANCELLED, unless the answer is already on its way.
-  static std::shared_ptr<UnaryCall> Run(Core& core, CallPlan plan, Start start, Request request, Done done,
+  static std::shared_ptr<UnaryCall> Run(Core& core, const CallPlan& plan, Start start, Request request, Done done,
                                         Adjust adjust = nullptr) {
     auto call = std::make_shared<UnaryCall>(core, plan, start, std::move(request), std::move(done), std::move(adjust));
     core.gate.Enter();
@@ -74,7 +77,7 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
     if (waiting_) core_.loop.Post([self = this->shared_from_this()] { self->StopWaiting(); });
   }
 
-  UnaryCall(Core& core, CallPlan plan, Start start, Request request, Done done, Adjust adjust)
+  UnaryCall(Core& core, const CallPlan& plan, Start start, Request request, Done done, Adjust adjust)
       : core_(core),
         plan_(plan),
         start_(start),
@@ -114,7 +117,19 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
     if (EndWaiting()) Finish(absl::CancelledError("cancelled"), 0);
   }
 
+  void Hold() {
+    if (cancelled()) return Finish(absl::CancelledError("cancelled"), 0);
+    if (Later(std::chrono::steady_clock::now(), kHeldCallPause + kAttemptTimeMin) >= deadline_) {
+      return Finish(NotTaken(plan_.timeout, "an earlier call that must go first has no answer"), 0);
+    }
+    core_.loop.After(kHeldCallPause, [self = this->shared_from_this()] { self->Next(); });
+  }
+
   void Attempt(Node::Ptr node) {
+    if (plan_.held != nullptr && plan_.held()) {
+      node = nullptr;  // see Finish
+      return Hold();
+    }
     node_ = std::move(node);
     if (adjust_ != nullptr) adjust_(request_);
     response_.Clear();

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/cpp/base/call_ids.h"
 #include "client/cpp/cluster/core.h"
 #include "client/cpp/produce/enqueue_stream_call.h"
-#include "common/base/uuid.h"
 
 namespace fila::client {
 namespace {
@@ -36,6 +36,7 @@ thread_local const EnqueuePipeline* dispatching = nullptr;
 size_t BytesOf(const v1::NewTask& task) {
   size_t bytes = task.payload().size() + task.task_id().size() + kTaskOverheadBytes;
   bytes += task.traceparent().size() + task.tracestate().size() + task.replace_key().size();
+  bytes += task.request_id().size() + task.webhook_id().size();
   for (const auto& [name, value] : task.headers()) bytes += name.size() + value.size() + 8;
   return bytes;
 }
@@ -51,7 +52,7 @@ EnqueuePipeline::~EnqueuePipeline() = default;
 absl::Status EnqueuePipeline::Submit(std::string_view queue, v1::NewTask task, EnqueueCallback done,
                                      WhenFull when_full) {
   if (!task.queue().empty()) return absl::InvalidArgumentError("task.queue: is only for EnqueueBatch");
-  if (task.task_id().empty()) task.set_task_id(MakeUuid());
+  FillIds(task);
   const size_t bytes = BytesOf(task);
   if (bytes > kTaskBytesMax) {
     return absl::InvalidArgumentError(

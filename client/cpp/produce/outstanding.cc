@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cpp/base/failure.h"
 #include "client/cpp/base/process.h"
+#include "common/text/plural.h"
 
 namespace fila::client {
 namespace {
@@ -18,10 +19,8 @@ constexpr size_t kThreadsWithFailuresMax = 10'000;  // those that end without a 
 // Of all clients: tasks that are on their way, or whose failure is not logged yet.
 std::atomic<uint64_t> tasks_of_process{0};
 
-std::string CountOfTasks(uint64_t tasks) { return absl::StrCat(tasks, tasks == 1 ? " task" : " tasks"); }
-
 std::string MayBeLost(uint64_t tasks) {
-  return absl::StrCat(" with ", CountOfTasks(tasks), " unconfirmed, which may be lost; call Flush first");
+  return absl::StrCat(" with ", NumberOf(tasks, "task"), " unconfirmed, which may be lost; call Flush first");
 }
 
 // For a client that is never destroyed, as after exit() in main. With this priority, it runs after the destructors of
@@ -145,7 +144,7 @@ void Outstanding::LogFailures() {
   lock.unlock();
   if (failures.first.ok()) return;
   WriteLog(runtime_.options.log, absl::StrCat(failures.any_unknown ? "got no confirmation of " : "could not add ",
-                                              CountOfTasks(failures.tasks), ": ", failures.first.message()));
+                                              NumberOf(failures.tasks, "task"), ": ", failures.first.message()));
 }
 
 absl::Status Outstanding::Flush(absl::Duration timeout) {
@@ -157,7 +156,7 @@ absl::Status Outstanding::Flush(absl::Duration timeout) {
     return tasks;
   };
   if (!ended_.wait_until(lock, Later(std::chrono::steady_clock::now(), timeout), [&left] { return left() == 0; })) {
-    return WithOutcome(absl::DeadlineExceededError(absl::StrCat(CountOfTasks(left()), " still unconfirmed after ",
+    return WithOutcome(absl::DeadlineExceededError(absl::StrCat(NumberOf(left(), "task"), " still unconfirmed after ",
                                                                 absl::FormatDuration(timeout))),
                        /*maybe_done=*/true);
   }
@@ -175,7 +174,7 @@ absl::Status Outstanding::TakeFailures() {
     all.any_unknown = any_unknown;
   }
   if (all.first.ok()) return all.first;
-  absl::Status summary(all.first.code(), absl::StrCat(CountOfTasks(all.tasks), " failed: ", all.first.message()));
+  absl::Status summary(all.first.code(), absl::StrCat(NumberOf(all.tasks, "task"), " failed: ", all.first.message()));
   all.first.ForEachPayload(
       [&summary](absl::string_view name, const absl::Cord& value) { summary.SetPayload(name, value); });
   return WithOutcome(std::move(summary), all.any_unknown);

@@ -58,9 +58,10 @@ absl::StatusOr<v1::WaitTaskResponse> AwaitDone(Core& core, std::string_view queu
       if (!IsTemporary(response.status()) || left() == absl::ZeroDuration()) return response;
       absl::SleepFor(std::min(left(), kPauseAfterFailedWait));
     } else if (response->end() == v1::TASK_END_DONE) {
-      const std::string& problem = response->result_problem();
-      if (!problem.empty()) WriteLog(core.options.log, absl::StrCat(task, " is done, but: ", problem));
-      return response;
+      if (response->result_problem().empty()) return response;
+      return WithReason(absl::FailedPreconditionError(absl::StrCat(
+                            task, " is done, but its result is missing or incomplete: ", response->result_problem())),
+                        "RESULT_INCOMPLETE");
     } else if (response->end() != v1::TASK_END_UNSPECIFIED) {
       return WhyNotDone(task, *response);
     } else if (left() == absl::ZeroDuration()) {

@@ -48,13 +48,15 @@ void StartWatched(Stubs& connection, grpc::ClientContext* context, const v1::Deq
 // Owned by its callbacks until the last one has run.
 class DequeueCall : public std::enable_shared_from_this<DequeueCall> {
  public:
-  DequeueCall(Core& core, Dequeues& all, v1::DequeueRequest request, Callback<v1::DequeueResponse> done)
-      : core_(core), all_(all), request_(std::move(request)), done_(std::move(done)) {}
+  DequeueCall(Core& core, Dequeues& all, v1::DequeueRequest request, Callback<v1::DequeueResponse> done,
+              std::function<bool()> held)
+      : core_(core), all_(all), request_(std::move(request)), done_(std::move(done)), held_(std::move(held)) {}
 
   void Begin() {
     const absl::Duration wait = FromProto(request_.wait());
     const auto plan = CallPlan{.timeout = wait + core_.options.timeout,
-                               .load = wait > absl::ZeroDuration() ? Load::kPoll : Load::kCall};
+                               .load = wait > absl::ZeroDuration() ? Load::kPoll : Load::kCall,
+                               .held = held_};
     auto first = Dequeue::Run(
         core_, plan, StartWatched, request_,
         [self = shared_from_this()](absl::StatusOr<v1::DequeueResponse> response, CallNotes) {
@@ -93,7 +95,7 @@ class DequeueCall : public std::enable_shared_from_this<DequeueCall> {
     request_.clear_wait();
     request_.clear_prefetch();
     request_.set_max_tasks(1);
-    Dequeue::Run(core_, {.timeout = GiveBackTimeout(core_)}, StartWatched, request_,
+    Dequeue::Run(core_, {.timeout = GiveBackTimeout(core_), .held = held_}, StartWatched, request_,
                  [self = shared_from_this(), failure](absl::StatusOr<v1::DequeueResponse> response, CallNotes) {
                    if (!response.ok()) return self->Finish(failure);
                    self->GiveBack(*response, failure);
@@ -127,14 +129,15 @@ class DequeueCall : public std::enable_shared_from_this<DequeueCall> {
   Dequeues& all_;
   v1::DequeueRequest request_;
   Callback<v1::DequeueResponse> done_;
+  const std::function<bool()> held_;
   std::mutex mutex_;
   bool cancelled_ = false;
   std::shared_ptr<Dequeue> first_;
 };
 
-CancelCall Dequeues::Run(v1::DequeueRequest request, Callback<v1::DequeueResponse> done) {
+CancelCall Dequeues::Run(v1::DequeueRequest request, Callback<v1::DequeueResponse> done, std::function<bool()> held) {
   if (request.request_id().empty()) request.set_request_id(MakeUuid());
-  auto call = std::make_shared<DequeueCall>(core_, *this, std::move(request), std::move(done));
+  auto call = std::make_shared<DequeueCall>(core_, *this, std::move(request), std::move(done), std::move(held));
   bool stopping = false;
   {
     std::lock_guard lock(mutex_);

@@ -7,6 +7,7 @@
 #define FILA_CLIENT_CPP_WORK_DEQUEUE_CALL_H_
 
 #include <condition_variable>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -23,7 +24,8 @@ class Dequeues {
  public:
   explicit Dequeues(Core& core) : core_(core) {}
 
-  CancelCall Run(v1::DequeueRequest request, Callback<v1::DequeueResponse> done);
+  // `held` is as in CallPlan.
+  CancelCall Run(v1::DequeueRequest request, Callback<v1::DequeueResponse> done, std::function<bool()> held);
   // Cancels all of them and waits until they have ended. Part of stopping the client.
   void Stop();
 

@@ -48,6 +48,11 @@ SteadyTime LeaseKeeper::LostAt(SteadyTime confirmed, absl::Duration duration) {
   return Later(confirmed, duration * 4 / 3);
 }
 
+// Two thirds of the lease have passed by then, so an extension is overdue.
+SteadyTime LeaseKeeper::AckLateAt(const Lease& lease) const {
+  return lease.lost_at - absl::ToChronoNanoseconds(duration_ * 2 / 3);
+}
+
 void LeaseKeeper::CheckAt(SteadyTime when) {
   if (when >= next_check_) return;
   next_check_ = when;
@@ -56,6 +61,7 @@ void LeaseKeeper::CheckAt(SteadyTime when) {
 
 void LeaseKeeper::Lose(Lease& lease, SteadyTime now) {
   lease.lost_at = lease.given_up_at = std::min(lease.given_up_at, now);
+  if (lease.ack_expected) no_late_ack_before_ = now;
   CheckAt(now);
 }
 
@@ -150,6 +156,31 @@ Interruption LeaseKeeper::End(const v1::LeasedTask& task) {
   if (lease == leases_.end()) return Interruption::kNone;
   lease->second.stop = std::stop_source(std::nostopstate);
   return lease->second.over;
+}
+
+void LeaseKeeper::ExpectAck(const v1::LeasedTask& task) {
+  const Lock lock(mutex_);
+  const auto lease = leases_.find(KeyOf(task));
+  if (lease == leases_.end()) return;
+  lease->second.ack_expected = true;
+  no_late_ack_before_ = std::min(no_late_ack_before_, AckLateAt(lease->second));
+}
+
+void LeaseKeeper::ForgetAck(const v1::LeasedTask& task) {
+  const Lock lock(mutex_);
+  const auto lease = leases_.find(KeyOf(task));
+  if (lease != leases_.end()) lease->second.ack_expected = false;
+}
+
+bool LeaseKeeper::HasLateAck() {
+  const Lock lock(mutex_);
+  const SteadyTime now = std::chrono::steady_clock::now();
+  if (now < no_late_ack_before_) return false;
+  no_late_ack_before_ = SteadyTime::max();
+  for (const auto& [key, lease] : leases_) {
+    if (lease.ack_expected) no_late_ack_before_ = std::min(no_late_ack_before_, AckLateAt(lease));
+  }
+  return now >= no_late_ack_before_;
 }
 
 void LeaseKeeper::Remove(const v1::LeasedTask& task) {

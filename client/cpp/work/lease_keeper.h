@@ -54,6 +54,13 @@ class LeaseKeeper {
   Interruption WhyOver(const v1::LeasedTask& task);
   // Returns the same. After this, only a StopHandlers that has begun can reach its token.
   Interruption End(const v1::LeasedTask& task);
+  // From now on, the task's ack or completion is on its way.
+  void ExpectAck(const v1::LeasedTask& task);
+  // A node has refused it, so waiting for it is of no use.
+  void ForgetAck(const v1::LeasedTask& task);
+  // Whether one is on its way although its lease may be over soon, or already is. It then counts only until the task is
+  // leased again, so the worker's own dequeues must not overtake it.
+  bool HasLateAck();
   void Remove(const v1::LeasedTask& task);
   size_t size();
   // How long an extension lasts.
@@ -73,10 +80,12 @@ class LeaseKeeper {
     std::optional<v1::Progress> progress = {};  // the last report
     bool unconfirmed = false;                   // no node has it yet
     bool reported = false;                      // since the last extension
+    bool ack_expected = false;
   };
 
   static Key KeyOf(const v1::LeasedTask& task) { return {task.task_id(), task.lease_token()}; }
   static SteadyTime LostAt(SteadyTime confirmed, absl::Duration duration);
+  SteadyTime AckLateAt(const Lease& lease) const;
   void CheckAt(SteadyTime when);
   void Lose(Lease& lease, SteadyTime now);
   void Extend();
@@ -93,6 +102,7 @@ class LeaseKeeper {
   absl::Duration duration_;  // the worker's own, or that of the last delivery
   SteadyTime next_extension_ = SteadyTime::max();
   SteadyTime next_check_ = SteadyTime::max();
+  SteadyTime no_late_ack_before_ = SteadyTime::max();
   SteadyTime next_report_ = {};                 // the end of the pause after the last reports
   SteadyTime reports_due_ = SteadyTime::max();  // when to send the new ones
   bool stopping_ = false;

@@ -27,6 +27,10 @@ constexpr size_t kRequestBytesMax = size_t{8} << 20;             // the highest 
 constexpr absl::Duration kCompleteTimeout = absl::Seconds(5);
 // If they are refused for a reason that can pass, such as a paused queue, their task waits at least this long.
 constexpr absl::Duration kRefusedDelay = absl::Seconds(10);
+// How long after the end of its lease an ack is still repeated. A worker that ends by itself, as in a script, must not
+// wait out a long outage.
+constexpr absl::Duration kLateAckTimeMax = absl::Hours(1);
+constexpr absl::Duration kLateAckTimeOfScriptMax = absl::Minutes(1);
 
 absl::Duration WithJitter(absl::Duration pause) {
   constexpr int64_t kSteps = 10'000;
@@ -45,6 +49,9 @@ std::string WhyUnsendable(const v1::CompleteAndEnqueueRequest& request) {
     for (const auto& [name, value] : task.headers()) text = text && IsUtf8(name) && IsUtf8(value);
     if (!text) return absl::StrCat("follow_ups[", i, "]: queue, id, group, set and headers must be UTF-8");
     if (!IsUtf8(task.replace_key())) return absl::StrCat("follow_ups[", i, "]: replace_key must be UTF-8");
+    if (!IsUtf8(task.request_id()) || !IsUtf8(task.webhook_id())) {
+      return absl::StrCat("follow_ups[", i, "]: request_id and webhook_id must be UTF-8");
+    }
     if (!IsUtf8(task.traceparent()) || !IsUtf8(task.tracestate())) {
       return absl::StrCat("follow_ups[", i, "]: the trace context must be ASCII");
     }
@@ -120,8 +127,8 @@ void Settler::Nack(v1::LeasedTask task, Verdict verdict) {
     request.set_reason(Sendable(verdict.reason, kReasonBytesMax));
     request.set_stack_trace(Sendable(CutMiddle(verdict.stack_trace, kStackTraceBytesMax), kStackTraceBytesMax));
     request.set_reject(verdict.reject);
-    request.set_backoff(!verdict.reject && verdict.delay == kAutomaticDelay);
-    if (!verdict.reject && !request.backoff()) *request.mutable_delay() = ToProto(delay);
+    // Without a delay, the queue's backoff applies. One of 0 means at once.
+    if (!verdict.reject && verdict.delay != kAutomaticDelay) *request.mutable_delay() = ToProto(delay);
     if (std::optional<v1::Progress> last = leases_.LastProgress(task)) *lease.mutable_progress() = *std::move(last);
   }
   SendNack(request, std::move(task), std::move(verdict), LeaseEnd());
@@ -140,7 +147,7 @@ void Settler::Ack(v1::LeasedTask task, Verdict verdict) {
     lease.set_result_problem(IsUtf8(problem) ? std::string(problem) : "the result is missing or incomplete");
   }
   lease.set_result(std::exchange(verdict.result, {}));
-  if (verdict.follow_ups.empty()) return SendAck(std::move(lease), std::move(task), std::move(verdict), LeaseEnd());
+  if (verdict.follow_ups.empty()) return SendAck(std::move(lease), std::move(task), std::move(verdict), AckDeadline());
   v1::CompleteAndEnqueueRequest request;
   request.set_queue(options_.queue);
   *request.mutable_lease() = std::move(lease);
@@ -191,8 +198,13 @@ void Settler::SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verd
   client_.NackAsync(request, pending_.Add<v1::NackResponse>(std::move(on_answer)));
 }
 
-// Whether to send an ack or nack again. While no majority answers, the lease may last longer than the call, but no
-// longer than `until`. A server that has no room for calls gets no more of them.
+SteadyTime Settler::AckDeadline() const {
+  const bool waits_on = options_.when_empty == WorkerOptions::WhenEmpty::kWaitOn;
+  return Later(LeaseEnd(), waits_on ? kLateAckTimeMax : kLateAckTimeOfScriptMax);
+}
+
+// Whether to send an ack or nack again. While no majority answers, it is worth sending for longer than one call lasts.
+// A server that has no room for calls gets no more of them.
 bool Settler::GoesOn(const absl::Status& failure, SteadyTime until) const {
   return IsTemporary(failure) && !absl::IsResourceExhausted(failure) &&
          (stopped_ ? !pending_.given_up() : std::chrono::steady_clock::now() < until);
@@ -221,7 +233,12 @@ void Settler::Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask tas
       return Complete(std::move(request), std::move(task), verdict);
     }
     if (next == AfterRefusal::kRepeat) {
-      if (absl::IsResourceExhausted(failure)) LogWaitForRoom(task, failure);
+      if (absl::IsResourceExhausted(failure)) {
+        leases_.ForgetAck(task);  // the worker's own dequeues may be what makes room
+        LogWaitForRoom(task, failure);
+      } else {
+        leases_.ExpectAck(task);
+      }
       return Complete(std::move(request), std::move(task), verdict);
     }
     if (next == AfterRefusal::kReturn && !warned_of_return_.exchange(true)) {

@@ -45,6 +45,7 @@ class Settler {
   bool GoesOn(const absl::Status& failure, SteadyTime until) const;
   // When a lease that was extended just now ends.
   SteadyTime LeaseEnd() const { return Later(std::chrono::steady_clock::now(), leases_.duration()); }
+  SteadyTime AckDeadline() const;
 
   Client& client_;
   const WorkerOptions& options_;

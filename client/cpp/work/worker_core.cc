@@ -13,6 +13,7 @@
 #include "client/cpp/work/policy.h"
 #include "client/cpp/work/worker_info.h"
 #include "common/proto/proto_time.h"
+#include "common/text/plural.h"
 
 namespace fila::client {
 namespace {
@@ -97,7 +98,8 @@ void WorkerCore::LogEnd() {
   const uint64_t left_leased = left_leased_;
   lock.unlock();
   if (left_leased > 0)
-    Log(absl::StrCat("could not return ", left_leased, " task(s), which wait until their leases expire"));
+    Log(absl::StrCat("could not return ", NumberOf(left_leased, "task, which waits until its lease expires",
+                                                   "tasks, which wait until their leases expire")));
   if (!failure.ok()) Log(absl::StrCat("has ended: ", failure.message()));
 }
 
@@ -210,10 +212,12 @@ void WorkerCore::Poll(Lock& lock) {
     polls_[poll] = nullptr;
     asked_ += want;
     lock.unlock();
-    CancelCall cancel = client_.DequeueAsync(
-        *std::move(request), [this, poll, want, prefetch](absl::StatusOr<v1::DequeueResponse> response) {
+    CancelCall cancel = client_.DequeueUnlessHeld(
+        *std::move(request),
+        [this, poll, want, prefetch](absl::StatusOr<v1::DequeueResponse> response) {
           OnTasks(poll, want, prefetch, std::move(response));
-        });
+        },
+        [this] { return leases_->HasLateAck(); });
     lock.lock();
     const auto begun = polls_.find(poll);
     if (begun == polls_.end()) continue;  // the answer has already come
@@ -326,12 +330,15 @@ void WorkerCore::HandleTasks(HandlerThread& self) {
 void WorkerCore::EndAttempt(v1::LeasedTask task, Verdict verdict, Interruption interruption, Lock& lock) {
   if (verdict.kind != Verdict::Kind::kSnooze) verdict.whole_group = false;
   if (verdict.whole_group) ++group_snoozes_;
+  // An ack also counts after its lease, unless the task was leased again or cancelled. Only a node knows that.
+  const bool acks = verdict.kind == Verdict::Kind::kAck && interruption != Interruption::kTimedOut;
+  if (acks) leases_->ExpectAck(task);
   --running_;
   ++unsettled_;
   idle_since_ = steady_clock::now();
   Poll(lock);
   lock.unlock();
-  if (interruption == Interruption::kNone) {
+  if (acks || interruption == Interruption::kNone) {
     settler_->Settle(std::move(task), std::move(verdict));
   } else {
     // A nack could come before the cluster notices the time limit, and the history would not say "timed out".

@@ -7,6 +7,7 @@
 #include "client/cpp/base/warning_log.h"
 #include "client/cpp/work/policy.h"
 #include "client/cpp/work/worker_core.h"
+#include "common/text/plural.h"
 
 namespace fila::client {
 namespace {
@@ -43,7 +44,9 @@ void WorkerCore::OnSignal(int count) {
   if (count > 1) return StartGrace(absl::ZeroDuration());
   const int running = running_;
   lock.unlock();
-  if (running > 0) Log(absl::StrCat("waits for ", running, " running handler(s); a second signal ends it at once"));
+  if (running > 0)
+    Log(absl::StrCat("waits for ", NumberOf(static_cast<uint64_t>(running), "running handler"),
+                     "; a second signal ends it at once"));
 }
 
 uint64_t WorkerCore::abandoned() const {
@@ -157,9 +160,9 @@ WorkerCore::TimePoint WorkerCore::StuckAt() const {
 }
 
 void WorkerCore::EndAsStuck(Lock& lock) {
-  failure_.Update(absl::FailedPreconditionError(
-      absl::StrCat("the worker is stuck: ", running_, " handler(s) did not stop within ",
-                   absl::FormatDuration(options_.stuck_after), " after a time limit, a cancel or a lost lease")));
+  failure_.Update(absl::FailedPreconditionError(absl::StrCat(
+      "the worker is stuck: ", NumberOf(static_cast<uint64_t>(running_), "handler"), " did not stop within ",
+      absl::FormatDuration(options_.stuck_after), " after a time limit, a cancel or a lost lease")));
   hurried_ = true;
   Drop(lock);
   AbandonHandlers(lock);

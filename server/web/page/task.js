@@ -138,7 +138,7 @@ function body(answer, stats) {
     el("div", {class: "pair", "data-key": "pair"},
         el("section", {}, el("h2", {}, "What happened"), life(task, attempts)),
         el("div", {}, el("section", {}, el("h2", {}, "Details"), facts(answer)), carried("Payload", answer.payload),
-            carried("Checkpoint", answer.checkpoint), carried("Result", answer.result),
+            carried("Checkpoint", answer.checkpoint), carried(problem ? "Part of the result" : "Result", answer.result),
             problem && el("p", {class: "problem"}, `The result is missing or incomplete: ${problem}`))),
   ];
 }

@@ -58,10 +58,9 @@ export function filterOf(query) {
   };
 }
 
-// The filter, for tasks in this state only. The API has a state of its own for the dead letters of a cause.
+// The filter, for tasks in this state only.
 export function inState(filter, state) {
-  const names = filter.cause && state === "dead" ? ["DEAD_OF_CAUSE"] : STATES[state];
-  return {...filter, states: names.map((name) => `TASK_STATE_${name}`)};
+  return {...filter, states: STATES[state].map((name) => `TASK_STATE_${name}`)};
 }
 
 // A TaskFilter as parameters of a GET.

@@ -24,6 +24,7 @@ const LABELS = {
   WAIT_KIND_GROUP_SNOOZE: "Its group's snooze",
   WAIT_KIND_GROUP_RATE: "Its group's rate",
   WAIT_KIND_DISK_LOW: "Disk space",
+  WAIT_KIND_KEY: "A running task with its key",
 };
 
 // These don't end until somebody acts.

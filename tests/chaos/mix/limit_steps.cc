@@ -156,12 +156,14 @@ void ForbiddenFields(Story& s) {
   }
   s.Refused("STATES_NOT_ALLOWED", "ReleaseTasks", "selection { filter { states: TASK_STATE_LEASED } }");
   s.Refused("STATES_NOT_ALLOWED", "RunTasks", "selection { filter { states: TASK_STATE_DELAYED } }");
-  s.Refused("STATES_NOT_ALLOWED", "RedriveTasks", "filter { states: TASK_STATE_DEAD }");
+  s.Refused("STATES_NOT_ALLOWED", "RedriveTasks", "filter { states: TASK_STATE_READY }");
+  s.Refused("SELECTION_EMPTY", "RedriveTasks", "dry_run: true");
   s.Refused("STATES_NOT_ALLOWED", "ListCauses", "filter { states: TASK_STATE_DEAD }");
   s.Refused("STATE_NOT_LISTED", "ListTasks", "filter { states: [TASK_STATE_ACKED, TASK_STATE_READY] }");
   s.Refused("STATE_NOT_LISTED", "CancelTasks", "selection { filter { states: TASK_STATE_CANCELLED } }");
   s.Refused("STATE_NOT_LISTED", "EraseTasks", "selection { filter { states: TASK_STATE_DEAD } }");
-  s.Refused("CAUSE_WITHOUT_STATE", "CancelTasks", "selection { filter { cause: '0123456789ab' } }");
+  s.Refused("CAUSE_WITHOUT_STATE", "CancelTasks",
+            "selection { filter { states: TASK_STATE_READY cause: '0123456789ab' } }");
   for (const char* field : {"ended_from { seconds: 1 }", "ended_before { seconds: 1 }", "history_number: 1"}) {
     s.Refused("ONLY_IN_HISTORY", "CancelTasks", StrCat("selection { filter { ", field, " } }"));
   }

@@ -87,7 +87,7 @@ void EveryWayToFail(Story& s) {
   s.Call("EnqueueBatch", Tasks(3, "set: '$q'")).Counts("results.receipt", 3);
   s.Call("EnqueueBatch", "queue: '$q-gone'" + Tasks(2, "set: '$q'")).Counts("results.receipt", 2);
   s.Call("Nack", Take(s).Leases() + "reject: true").Settled("results.status", 1);
-  s.Call("RedriveTasks").Is("redriven", "1");
+  s.Call("RedriveTasks", "max_tasks: 1000").Is("redriven", "1");
   s.Call("Ack", Take(s).Is("tasks.task_id", "0").Is("tasks.set", "").Leases()).Settled("results.status", 1);
   s.Call("CancelTasks", "selection { task_ids: '1' }").Is("cancelled", "1");
   s.Call("CloseSet", kOwnSet).Is(kSetCounts, "SET_STATE_CLOSED 3 0 2");

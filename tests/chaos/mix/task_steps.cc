@@ -112,7 +112,7 @@ void TheLifeOfALease(Story& s) {
   s.Call("WaitTask", "task_id: 'a'").Is("end reason", "TASK_END_DEAD bad");
   s.Call("GetTask", "task_id: 'a'").Is("attempts.reason attempts.worker_id", "busy bad w w");
   s.Call("ListTasks", "filter { states: TASK_STATE_DEAD }").Is("tasks.task.task_id", "a");
-  s.Call("RedriveTasks").Is("redriven dead", "1 0");
+  s.Call("RedriveTasks", "max_tasks: 1000").Is("redriven dead", "1 0");
   s.Call("Ack", absl::StrReplaceAll(Take(s).Is("tasks.attempt", "3").Leases(),
                                     {{"{", "{ result: 'at last' result_problem: 'cut'"}}))
       .Settled("results.status", 1);

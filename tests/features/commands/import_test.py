@@ -2,6 +2,7 @@
 """`fila task import`, and the manual's way from a backup into a working cluster."""
 
 import base64
+import hashlib
 import json
 import signal
 import subprocess
@@ -40,7 +41,7 @@ class Import(unittest.TestCase):
         return done.stderr
 
     def tasks(self, queue="mail", cluster=None):
-        listed = (cluster or self.cluster).json("task", "list", "--queue", queue, "--payload", "--limit", "0")
+        listed = (cluster or self.cluster).json("task", "list", "--queue", queue, "--payload")
         return {one["task"]["task_id"]: one | one["task"] for one in listed}
 
     def import_from_pipe(self):
@@ -88,7 +89,7 @@ class Import(unittest.TestCase):
         self.cluster.fila("work")
         stray.fila("cluster", "snapshot", "--local", self.cluster.folder / "stray-tasks")
 
-        self.assertEqual(self.follow_the_manual(), "added: 153\nalready there: 1\nalready done or cancelled here: 1\n"
+        self.assertEqual(self.follow_the_manual(), "added: 153\nalready there: 1\nalready done or replaced here: 1\n"
                                                    "skipped, dead: 1 (--include-dead runs them again)\n")
         before, after = self.tasks(cluster=stray), self.tasks()
         for name in "task_id", "state", "payload", "payload_base64", "headers", "priority", "group", "time_limit":
@@ -163,11 +164,53 @@ class Import(unittest.TestCase):
             self.assertGreater(expiries[name] - dues[name], 0.49 * second, name)
         self.assertNotIn("ttl", said)
 
-    def test_a_snoozed_group_causes_no_warning_about_a_ttl(self):
+    def test_a_task_that_would_expire_before_it_is_due_runs_only_on_request(self):
         later = str(datetime.fromisoformat(SOON) + timedelta(hours=1))
         snooze = {"kind": "WAIT_KIND_GROUP_SNOOZE", "until": later}
-        self.assertEqual(self.check(lines(saved("a", group="ana", expire_time=SOON, waits_for=[snooze])), added=1), "")
-        self.assertIn("ttl", self.check(lines(saved("b", state="DELAYED", due_time=later, expire_time=SOON)), added=1))
+        text = lines(saved("a", group="ana", expire_time=SOON, waits_for=[snooze]), saved("fine"),
+                     saved("b", state="DELAYED", due_time=later, expire_time=SOON))
+        self.assertEqual(self.check(text, added=1, skipped_expiring=2), "")
+        self.assertEqual(self.check(text, "--include-dead", added=2, already_there=1), "")
+        self.assertEqual({name: (task["state"], task.get("expire_time")) for name, task in self.tasks().items()},
+                         {"fine": ("TASK_STATE_READY", None), **dict.fromkeys("ab", ("TASK_STATE_DELAYED", None))})
+
+    def test_tasks_that_were_purged_or_cancelled_or_have_died_run_again(self):
+        self.cluster.fila("enqueue", "--queue", "mail", "--count", "250", "hello")
+        text = self.cluster.fila("task", "list", "mail", "--json", "--payload")
+        for _ in range(2):
+            self.cluster.fila("queue", "purge", "mail")
+            self.check(text, added=250)
+        self.cluster.run("work", "--queue", "mail", "--exec", "exit 65")
+        self.cluster.fila("task", "cancel", "--queue", "mail", list(self.tasks())[-1])
+        self.check(text, added=2, already_there=248)
+        self.assertEqual([task["state"] for task in self.tasks().values()], ["TASK_STATE_READY"] * 250)
+
+    def test_a_follow_up_that_stays_dead_is_no_success(self):
+        self.guarded_cluster()
+        self.act_as("admin")
+        self.cluster.call("sets", {"name": "album", "queue": "mail", "task": {}})
+        self.cluster.call("sets/album:close", {})
+        text = self.cluster.fila("task", "list", "mail", "--json", "--payload")
+        self.cluster.run("work", "--queue", "mail", "--exec", "exit 65")
+        for name in "admin", "shop":
+            self.act_as(name)
+            self.check(text, code=1, already_dead=1)
+
+    def test_a_listing_that_has_failed_halfway_is_not_taken_for_the_whole(self):
+        self.cluster.fila("enqueue", "--queue", "mail", "--count", "1001", "x" * 200)
+        with subprocess.Popen([FILA, "task", "list", "mail", "--json", "--payload"], env=self.cluster.environment,
+                              stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as listing:
+            first = listing.stdout.readline()  # the rest of its first page does not fit into the pipe
+            self.cluster.fila("queue", "delete", "mail", "--force")
+            text = first + listing.stdout.read()
+        self.assertNotEqual(listing.returncode, 0)
+        self.assertIn("the input lacks tasks", self.check(text, code=1, added=1000, stopped_at_line=1001))
+
+    def test_only_a_task_with_an_enqueue_time_gets_a_webhook_id(self):
+        self.check(lines(saved("written"), saved("listed", enqueue_time="2026-01-01T00:00:00.000001Z"),
+                         saved("own", enqueue_time=PAST, webhook_id="mine")), "--queue", "other", added=3)
+        derived = "msg_" + hashlib.sha256(b"mail 1767225600 1000 listed").hexdigest()[:32]
+        self.assertEqual([task["webhook_id"] for task in self.tasks("other").values()], ["", derived, "mine"])
 
     def test_a_producer_ends_a_wait_only_if_the_input_shows_fifo_groups(self):
         self.guarded_cluster()

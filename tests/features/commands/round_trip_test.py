@@ -105,7 +105,7 @@ class Story:
         self.expiring = []
 
     def play(self):
-        self.outrun_while_leased()
+        self.wait_for_a_key()
         steps = [step(self) for name, step in 2 * list(vars(Story).items()) if name.startswith("step_")]
         self.random.shuffle(steps)
         wanted = [(step, next(step)) for step in steps]
@@ -145,11 +145,11 @@ class Story:
     def newer(self, task, periods):
         self.add(self.task(replace_key=task["replace_key"], group=task["group"], delay=self.wait(periods)))
 
-    def outrun_while_leased(self):
+    def wait_for_a_key(self):
         self.add(self.task(task_id=f"outrun-{next(self.names)}", replace_key="outrun"))
         self.queue.lease()
         self.add(self.task(replace_key="outrun"))
-        self.queue.settle("nack", self.queue.lease()[0], delay=self.wait(RETRY_PERIODS))
+        check.assertEqual(self.queue.lease(), [], "it waits for its key")
 
     def step_leased(self):
         yield [self.task()]
@@ -220,7 +220,7 @@ class Story:
 
 
 def save(cluster, *flags):
-    return cluster.json("task", "list", "--all-queues", "--limit", "0", "--payload", *flags)
+    return cluster.json("task", "list", "--all-queues", "--payload", *flags)
 
 
 def load(cluster, saved, *flags):
@@ -254,12 +254,16 @@ def same_cluster(seed):
     with Cluster((1,)) as cluster:
         queues, saved = filled(cluster, seed)
         before = everything(cluster)
-        for flags in [], ["--include-dead", "--keep-replace-keys"]:
+        for flags in [], ["--keep-replace-keys"]:
             check.assertNotIn("added", load(cluster, before[0], *flags))
             check.assertEqual(everything(cluster), before)
         for queue in queues:
             queue.order()
         check.assertNotIn("added", load(cluster, saved))
+        dead = save(cluster, "--state", "dead")
+        check.assertEqual(load(cluster, saved, "--include-dead")["added"], len(dead))
+        check.assertEqual([one["task"]["task_id"] for one in save(cluster, "--state", "ready")],
+                          [one["task"]["task_id"] for one in dead])
 
 
 def check_times(saved, imported):

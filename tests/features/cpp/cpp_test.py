@@ -158,6 +158,11 @@ class Programs(unittest.TestCase):
             r"fila: task retry: attempt 1 failed: the printer\nis busy",
             "fila: task reject: attempt 1 failed, and it is now a dead letter: no such address"])
 
+    def test_a_wait_for_an_incomplete_result_fails(self):
+        self.add("cut")
+        self.cluster.fila("work", "--queue", self.queue, "--exec", "head -c 70000 /dev/zero")
+        self.assertRegex(self.play("wait", "cut")[1], "^FAILED_PRECONDITION RESULT_INCOMPLETE task cut is done.*64 KiB")
+
     def test_next_tasks_inherit_the_trace(self):
         self.add("next", traceparent=TRACE, tracestate="shop=1")
         with self.working():

@@ -5,6 +5,7 @@ import base64
 import json
 import os
 import resource
+import select
 import subprocess
 import sys
 import unittest
@@ -155,6 +156,62 @@ class BlankLines(Case):
         for source, payload in (("--payload", ""), b""), (("--file", "-"), b"\n\n"), (("--file", saved(b" ")), b" "):
             self.assertEqual(self.enqueued(b"\n\n", *source), ([payload], ""))
             self.refused("is for lines of stdin", "fila", "enqueue", "--skip-blank", *source)
+
+
+class Documents(Case):
+    def test_of_several_lines_add_no_task(self) -> None:
+        documents = [json.dumps(value, indent=2) for value in ({"to": "ana"}, [1], [{"n": n} for n in range(9000)])]
+        for text in (*documents, "\ufeff\r\n" + documents[0].replace("\n", "\r\n"), f"{documents[0]}\n{documents[0]}",
+                     '[{"n": 1},\n {"n": 2}]\n', '{"to": "ana",\n "cut": 1,\n "short":'):
+            code, _, said = run("fila", "enqueue", "--queue", self.queue, data=text.encode())
+            self.assertEqual((code, self.tasks()), (2, []), text[:50])
+            self.assertRegex(said, r"nothing was added.*--file.*jq -c '\.\[\]'")
+
+    def test_are_not_seen_in_other_lines(self) -> None:
+        for text in ('{"n": 1}\n{"n": 2}', "[1]\n[2]", "[INFO] one\n[INFO] two", "{name} is\n}", "{", "[\nword\n]",
+                     '{"cut": "sho\nrt"}', '{"cut": 1\n{"n": 2}', "[1,\n2\nthree", "log\n{\n}"):
+            self.assertEqual(self.enqueued(text.encode()), (text.encode().split(b"\n"), ""))
+
+    def test_hold_up_no_slow_pipe(self) -> None:
+        for first, rest, code in ('{"n": 1}', "", 0), ("{", "word\n", 0), ("{", '"n": 1\n}\n', 1):
+            with subprocess.Popen([PROGRAMS / "fila", "enqueue", "--queue", self.queue], text=True,
+                                  env={"FILA_SERVERS": NODES.servers}, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                  stderr=subprocess.PIPE) as process:
+                print(first, file=process.stdin, flush=True)
+                self.assertTrue(select.select([process.stdout], [], [], PATIENCE_SECONDS)[0], "a receipt comes")
+                said = process.communicate(rest, PATIENCE_SECONDS)[1]
+            self.assertEqual((process.returncode, "JSON document" in said), (code, bool(code)), said)
+
+
+class Paths(Case):
+    LEFTOVERS = (('"{}"', "quotes"), ("{}\r", "carriage return"), ("{} ", "white space"), ("{} # new", "comment"),
+                 ("~{}", "only a shell"))
+
+    def said(self, *command: object, **variables: str) -> str:
+        ran = subprocess.run([PROGRAMS / str(command[0]), *map(str, command[1:])], env=variables, cwd=NODES.folder,
+                             capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False)
+        self.assertEqual(ran.returncode, 2, ran.stderr)
+        return ran.stderr
+
+    def test_of_a_client_have_no_leftovers_of_an_env_file(self) -> None:
+        for name in "FILA_CLIENT_TOKEN_FILE", "FILA_CLIENT_TLS_CA":
+            for form, why in self.LEFTOVERS:
+                value = form.format(saved(b"secret"))
+                self.assertIn(why, self.said("fila", "status", FILA_SERVERS=NODES.servers, **{name: value}))
+
+    def test_of_a_node_have_no_leftovers_of_an_env_file(self) -> None:
+        for name in "FILA_DATA_DIR", "FILA_CONFIG", "FILA_AUTH_FILE":
+            for form, why in self.LEFTOVERS:
+                self.assertIn(why, self.said("filad", "--print-config", **{name: form.format(saved(b""))}))
+
+    def test_with_data_under_such_a_name_say_how_to_keep_it(self) -> None:
+        for form, _ in self.LEFTOVERS:
+            name = form.format(f"ana's/{uuid.uuid4().hex}")
+            (NODES.folder / name / "journal").mkdir(parents=True)
+            advice = self.said("filad", "--print-config", FILA_DATA_DIR=name).rpartition(": ")[2]
+            plain = NODES.folder / uuid.uuid4().hex
+            NODES.shell(advice.replace("NEW_PATH", str(plain)))
+            self.assertTrue((plain / "journal").is_dir(), advice)
 
 
 class TooMuch(Case):

@@ -102,6 +102,23 @@ class Rows(Case):
             self.assertAlmostEqual(self.seconds_until(field, task_id), seconds, delta=120)
         wait_until("it is a dead letter", lambda: self.task("expired")["task"]["state"] == "TASK_STATE_DEAD")
 
+    def test_a_new_row_brings_back_a_cancelled_task_and_a_resent_one_does_not(self) -> None:
+        def relay_and_cancel(statement: str) -> str:
+            self.outbox.sql(statement)
+            self.outbox.drain()
+            state = self.task("same")["task"]["state"]
+            NODE.run("task", "cancel", "--queue", self.queue, "same")
+            return str(state)
+
+        insert = f"INSERT INTO fila_outbox (queue, task_id) VALUES ('{self.queue}', 'same')"
+        self.outbox.sql(f"{insert}; CREATE TABLE sent AS TABLE fila_outbox")
+        self.outbox.relay()
+        self.assertEqual(relay_and_cancel("SELECT 1"), "TASK_STATE_READY")
+        self.assertEqual(relay_and_cancel("INSERT INTO fila_outbox OVERRIDING SYSTEM VALUE TABLE sent"),
+                         "TASK_STATE_CANCELLED")
+        self.assertEqual(relay_and_cancel(f"TRUNCATE fila_outbox RESTART IDENTITY; {insert}"), "TASK_STATE_READY")
+        self.assertEqual(self.outbox.errors(), [])
+
     def test_a_late_commit_arrives_and_a_rollback_does_not(self) -> None:
         late, undone = self.outbox.transaction(), self.outbox.transaction()
         for cursor, payload in ((undone, "undone"), (late, "late")):

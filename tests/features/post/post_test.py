@@ -70,6 +70,17 @@ class Signatures(Case):
         self.assertEqual([ids.index(one) for one in ids], [0, 0, 0, 3, 4])
         self.assertRegex(ids[0], "^msg_[0-9a-f]{32}$")
 
+    def test_an_imported_task_keeps_its_id(self) -> None:
+        endpoint, first = self.serve(answer()), self.queue
+        self.add(task_id="payment")
+        for copy in "2", "3", "4":
+            saved = cluster.fila("task", "list", self.queue, "--json", "--payload")
+            self.work(endpoint.url)
+            self.queue = first + copy
+            cluster.fila("task", "import", "--queue", self.queue, text=saved)
+        ids = endpoint.values("webhook-id")
+        self.assertEqual(ids, ids[:1] * 3)
+
 
 class Requests(Case):
     def test_a_task_cannot_set_headers(self) -> None:

@@ -135,7 +135,7 @@ class Causes(Case):
         c.call("queues/aging/tasks", {"task_id": "young"})
         for task in reversed(c.lease("aging", 2)):
             c.settle("nack", task, reject=True, reason="boom")
-        counted = {f"{age}&filter.cause={cause['id']}&filter.states=TASK_STATE_DEAD_OF_CAUSE": int(cause["tasks"])
+        counted = {f"{age}&filter.cause={cause['id']}&filter.states=TASK_STATE_DEAD": int(cause["tasks"])
                    for age in ("filter.min_age=2s", "filter.max_age=2s")
                    for cause in c.call(f"queues/aging/causes?{age}")["causes"]}
         self.assertTrue(counted)

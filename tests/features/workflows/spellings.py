@@ -28,7 +28,7 @@ class Spellings(Case):
                               ("enqueue --queue mail hello there", "too many; text with spaces"),
                               ("task list mail dead", "a state needs --state ("),
                               ("dlq redrive mail 17", "a task needs --task-id ("),
-                              ("status mail", "fila queue stats?"), ("enqueue --id order-17 x", "--task-id?"),
+                              ("status mail", "fila queue stats?"), ("enqueue --id order-17 x", "--task-id ("),
                               ("task retry 17", "fila dlq redrive"), ("dlq purge mail", "mean cancel?"),
                               ("queue configure mail", "mean update?"), ("backup", "fila cluster snapshot?"),
                               ("queue update mail --default-ttl=1h", "mean --ttl?"),
@@ -48,8 +48,9 @@ class Spellings(Case):
         self.assertEqual(self.cluster.task_ids("orders"), {"17"})
 
     def test_the_sender_is_not_the_id(self):
-        self.assertIn("a task's id is --task-id", self.said("enqueue --queue ids --id 17 x"))
-        self.assertEqual(self.said("enqueue --queue ids --id 17 --task-id 17 x"), "")
+        for words in "--id 17 x", "--id=17 x", "--id 17 --task-id 17 x", "--id 17 --payload x", "x --id 17", "--id 17":
+            self.assertRegex(self.said(f"enqueue --queue ids {words}", code=2), '"--id".*--task-id.*--header source=')
+        self.said("queue stats ids", code=3)
 
     def test_unread_input_gets_a_hint_unless_it_belongs_to_the_script(self):
         def said(script):

@@ -23,40 +23,42 @@ class Surprises(Case):
         c.fila("queue", "pause", "mail")
         self.assertIn("(1 ready, 2 leased, ", self.said(drain, code=3))
 
-    def refusal(self, words):
-        done = self.cluster.run(*words.split())
-        self.assertNotEqual(done.returncode, 0, words)
-        return done.stderr
-
-    def test_a_task_that_would_expire_before_it_is_due_is_refused(self):
+    def test_a_task_that_expires_before_it_is_due(self):
         for options in "--delay 1h --ttl 1m", "--delay 1h --ttl 1h --count 3", "--delay 1d --ttl 1h --json":
-            self.assertIn("expire before it is due", self.refusal(f"enqueue --queue late {options} x"))
+            self.assertIn("EXPIRES_BEFORE_DUE", self.said(f"enqueue --queue late {options} x", code=1))
         for options in "--delay 1m --ttl 1h", "--ttl 1m", "--delay 1h --ttl 1m --replace-key a --max-delay 9s":
             self.assertEqual(self.said(f"enqueue --queue late {options} x"), "", options)
         tomorrow = self.cluster.shell("date -u -d tomorrow +%FT%TZ").strip()
-        self.assertIn("expire before", self.refusal(f"enqueue --queue late --at {tomorrow} --ttl 1h x"))
+        self.assertIn("EXPIRES_BEFORE_DUE", self.said(f"enqueue --queue late --at {tomorrow} --ttl 1h x", code=1))
         self.assertEqual(self.said(f"enqueue --queue late --at {tomorrow} --ttl 2d x"), "")
         for command in "set open {} --queue late", "schedule create {} --every 1d --queue late":
-            self.assertIn("expire before", self.refusal(command.format("short") + " --delay 1h --ttl 1m x"))
+            self.assertIn("EXPIRES_BEFORE_DUE", self.said(command.format("short") + " --delay 1h --ttl 1m x", code=1))
             self.assertEqual(self.said(command.format("long") + " --delay 1m --ttl 1h x"), "")
 
-    def test_the_ttl_of_a_queue_starts_when_a_task_is_due_however_that_was_added(self):
+    def test_no_way_to_add_a_task_lets_the_ttl_of_its_queue_end_before_it_is_due(self):
         c = self.cluster
         c.fila("queue", "create", "brief", "--ttl", "1m")
         c.add("saved", "a", delay="3600s", payload_text="x")
         late = "--queue brief --delay 1h"
-        for command in (f"fila enqueue {late} --task-id one x", f"seq 2 | fila enqueue {late}",
-                        f"fila set open brief {late}", "fila set close brief",
-                        f"fila schedule create brief --every 1d {late}", "fila schedule run brief",
+        file = r'[schedules.filed]\nevery = "1d"\nqueue = "brief"\ndelay = "1h"'
+        for command in (f"fila enqueue {late} --task-id one x", f"seq 50 | fila enqueue {late}",
+                        f"fila set open brief {late}", f"fila schedule create brief --every 1d {late}",
+                        "fila schedule run brief", f"printf '{file}' | fila apply -",
                         "fila task list --queue saved --json --payload | fila task import --queue brief"):
-            self.assertEqual(c.shell(f"{command} 2>&1 >/dev/null"), "", command)
-        tasks = [listed["task"] for listed in c.json("task", "list", "--queue", "brief")]
-        self.assertEqual([seconds_between(task["due_time"], task["expire_time"]) for task in tasks], [60] * 6)
+            self.assertEqual(c.shell(f"{command} 2>&1 >/dev/null"), "")
+        self.assertEqual({round(seconds_between(task["due_time"], task["expire_time"]))
+                          for task in c.json("task", "list", "brief")}, {60})
 
-    def test_a_repeat_with_other_options_is_explained_once(self):
-        self.said("enqueue --queue taken --task-id a x")
-        self.assertRegex(self.said("enqueue --queue taken --task-id a --priority 3 x"),
-                         r"\Afila: task a: .*\(OPTIONS_IGNORED\)\n\Z")
+    def test_the_id_of_a_task_that_will_not_run_can_be_used_again(self):
+        c = self.cluster
+        again = "enqueue --queue taken --task-id a x"
+        self.said(again)
+        c.shell("fila task list --queue taken --json --payload > taken.jsonl")
+        for command in again, f"task import {c.folder}/taken.jsonl":
+            c.settle("nack", *c.lease("taken"), reject=True)
+            self.assertEqual((self.said(command), c.task("taken", "a")["state"]), ("", "TASK_STATE_READY"))
+            self.said("task cancel --queue taken a")
+            self.assertEqual((self.said(command), c.task("taken", "a")["state"]), ("", "TASK_STATE_READY"))
 
     def test_a_schedule_brings_a_deleted_queue_back(self):
         c = self.cluster

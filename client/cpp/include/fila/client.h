@@ -6,7 +6,8 @@
 // To process tasks, use Worker (worker.h): it takes them, extends their leases and acknowledges them.
 //
 // Retries: the client retries a call until Options::timeout, unless the error is final. Retries are safe, because they
-// all have the same ids. If you leave task_id or request_id empty, the client creates one.
+// all have the same ids. If you leave task_id or request_id empty, the client creates one. So each call has
+// its own request_id, and adds a cancelled task again, or redrives a dead letter, while its retries do neither.
 //
 // Failures: either a failed call did nothing, or its outcome is unknown and it may have taken effect. The status code
 // alone does not say which; OutcomeUnknown(status) does. After an unknown outcome, repeat the call with the same ids.
@@ -108,10 +109,10 @@ class Client {
   absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> EnqueueBatch(v1::EnqueueBatchRequest request);
   void EnqueueBatchAsync(v1::EnqueueBatchRequest request, BatchCallback done);
 
-  // Waits until a task is done, also through outages, and returns its result() and result_problem(). If it ends in
-  // another way, the error is FAILED_PRECONDITION, and ReasonOf gives "TASK_DEAD", "TASK_CANCELLED" or "TASK_REPLACED".
-  // After `timeout`, it is DEADLINE_EXCEEDED, or the reason why no node answered. NOT_FOUND: the task is unknown, or
-  // ended too long ago.
+  // Waits until a task is done, also through outages, and returns its whole result(). If it ends in another way, the
+  // error is FAILED_PRECONDITION, and ReasonOf gives "TASK_DEAD", "TASK_CANCELLED" or "TASK_REPLACED". It gives
+  // "RESULT_INCOMPLETE" if the task is done, but its result was dropped or cut. After `timeout`, the error is
+  // DEADLINE_EXCEEDED, or the reason why no node answered. NOT_FOUND: the task is unknown, or ended too long ago.
   absl::StatusOr<v1::WaitTaskResponse> WaitUntilDone(std::string_view queue, std::string_view task_id,
                                                      absl::Duration timeout = absl::InfiniteDuration());
 
@@ -131,7 +132,7 @@ class Client {
   absl::StatusOr<v1::CompleteAndEnqueueResponse> CompleteAndEnqueue(v1::CompleteAndEnqueueRequest request);
   void CompleteAndEnqueueAsync(v1::CompleteAndEnqueueRequest request, Callback<v1::CompleteAndEnqueueResponse> done,
                                absl::Duration timeout = absl::InfiniteDuration());  // if below that in Options
-  // The time limit is request.wait + Options::timeout. Check result_problem(): a task can be done without its result.
+  // The time limit is request.wait + Options::timeout. Unlike WaitUntilDone, it leaves result_problem() to you.
   absl::StatusOr<v1::WaitTaskResponse> WaitTask(v1::WaitTaskRequest request);
   absl::StatusOr<v1::NackResponse> Nack(v1::NackRequest request);
   void NackAsync(v1::NackRequest request, Callback<v1::NackResponse> done);
@@ -224,6 +225,9 @@ class Client {
   // A second handle on the same parts. They end with the last one.
   Client(const Client& other, Sharing);
   absl::StatusOr<ClientParts*> parts() const;  // or status()
+  // DequeueAsync, but it sends nothing while `held` returns true. The last call of that comes before `done`.
+  CancelCall DequeueUnlessHeld(v1::DequeueRequest request, Callback<v1::DequeueResponse> done,
+                               std::function<bool()> held);
 
   absl::Status problem_;
   std::function<void(const std::string&)> log_;

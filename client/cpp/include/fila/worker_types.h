@@ -109,7 +109,8 @@ class Attempt {
       : stop_(std::move(stop)), report_(std::move(report)), stopping_(std::move(stopping)), save_(std::move(save)) {}
 
   // Whether the handler should return: the time limit has passed, the task was cancelled or released, the lease was
-  // lost, or the worker's grace period has ended. Its verdict no longer counts then.
+  // lost, or the worker's grace period has ended. A handler that stops early must not return Done: after a lost
+  // lease, that is still sent, so that work that is done is not repeated. No other verdict counts any more.
   bool stop_requested() const { return stop_.stop_requested(); }
   const std::stop_token& stop_token() const { return stop_; }
 
@@ -152,8 +153,8 @@ enum class Interruption {
 struct Settlement {
   absl::StatusOr<v1::AckStatus> status = v1::ACK_STATUS_OK;
   bool dead = false;  // after a nack: the task has used up its attempts and is a dead letter
-  // If the attempt was over, the handler's verdict is not sent, and the status is STALE_LEASE. After a grace period,
-  // this is kNone, and the worker's own nack replaces the verdict.
+  // Why the handler's verdict was not sent; the status is then STALE_LEASE. It is kNone for Done after a lost lease,
+  // which is sent, and after a grace period, when the worker's own nack replaces the verdict.
   Interruption interruption = Interruption::kNone;
 };
 

@@ -310,7 +310,7 @@ TEST_F(CliTest, ACycleBenchmarkRefusesAQueueWithTasks) {
   EXPECT_EQ(Fila({"enqueue", "invoice 1", "--queue", "orders"}).code, kExitDone);
   const Ran ran = Fila({"bench", "--mode", "cycle", "--queue", "orders"});
   EXPECT_EQ(ran.code, kExitWrongUse);
-  EXPECT_NE(ran.err.find("queue orders has 1 tasks, which --mode cycle would delete"), std::string::npos) << ran.err;
+  EXPECT_NE(ran.err.find("queue orders has 1 task, which --mode cycle would delete"), std::string::npos) << ran.err;
 }
 
 // A worker can be faster than the answer to the producer. The next task must wait for both.

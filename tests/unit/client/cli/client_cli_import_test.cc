@@ -60,6 +60,14 @@ TEST(JsonObjects, AMistakeHasItsLine) {
   }
 }
 
+TEST(SavedTask, TheEndOfAnotherTasksLeaseIsNoDelay) {
+  auto object = nlohmann::json::parse(R"({"payload": "", "task": {"queue": "q", "task_id": "a",
+      "state": "TASK_STATE_DELAYED", "due_time": "2030-01-01T00:00:00Z", "waits_for": [{"kind": "WAIT_KIND_KEY"}]}})");
+  EXPECT_EQ(ReadSavedTask(object).value().due, absl::InfinitePast());
+  object["task"]["waits_for"].push_back({{"kind", "WAIT_KIND_DELAY"}});
+  EXPECT_NE(ReadSavedTask(object).value().due, absl::InfinitePast());
+}
+
 TEST(SavedTask, AWrongFieldIsNamed) {
   const std::vector<std::pair<std::string, std::string>> changes = {
       {R"({"payload": null})", "no \"payload\""},

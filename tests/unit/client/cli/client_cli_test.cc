@@ -78,7 +78,7 @@ TEST(CommandLine, WrongUseIsExitCode2AndOneLine) {
       {"work", "--timeout", "0s"},
       {"work", "--count", "-1"},
       {"work", "--count", "1x"},
-      {"enqueue", "--payload", "x", "--id", "worker"},
+      {"enqueue", "--payload", "x", "--id", "17"},
       {"cluster", "transfer", "--to", "99999999999999999999"},
       {"enqueue", "--payload", "x", "--queue", "BAD"},
       {"enqueue", "--payload", "x", "--task-id", ""},
@@ -213,7 +213,7 @@ TEST_F(CliTest, SeveralServersCanShareOneFlagOrHaveTheirOwn) {
 }
 
 TEST_F(CliTest, EnqueuePrintsTheAck) {
-  const Ran ran = Fila({"enqueue", "--id", "9000", "--payload", "hello world", "--task-id", "mine"});
+  const Ran ran = Fila({"enqueue", "--header", "source=9000", "--payload", "hello world", "--task-id", "mine"});
   EXPECT_EQ(ran.code, kExitDone) << ran.err;
   EXPECT_EQ(ran.out, "ACK task_id=mine lamport=101\n");
   EXPECT_EQ(Fila({"enqueue", "--payload", "hello world", "--task-id", "mine"}).out,

@@ -64,7 +64,8 @@ struct FakeCluster {
   std::map<uint32_t, std::string> addresses;  // advertised
   std::vector<Accepted> accepted;             // in order, each id once
   std::set<std::string> ids;
-  std::vector<std::string> seen;  // ids in the order of arrival, repeats included
+  std::vector<std::string> seen;                                   // ids in the order of arrival, repeats included
+  std::map<std::string, std::vector<std::string>> request_ids_of;  // by payload, also of refused attempts
   std::vector<v1::Event> events;  // of all nodes; each node sends its own and ends the stream
   std::deque<v1::LeasedTask> to_lease;
   std::vector<std::string> acked, nacked, rejected, extended;
@@ -177,6 +178,7 @@ class FakeNode {
   // Call this with the mutex held. Returns the errors scripted for this task first.
   v1::EnqueueResult Decide(const std::string& queue, const v1::NewTask& task) {
     v1::EnqueueResult result;
+    cluster_.request_ids_of[task.payload()].push_back(task.request_id());
     auto& errors = task_errors[task.payload()];
     if (const auto invalid = CheckTask(queue, task)) {
       *result.mutable_error() = *invalid;
@@ -345,9 +347,10 @@ class FakeNode {
         return ToGrpc(FilaError(14, "NO_LEADER"));
       }
       if (request->not_begun()) return TakeBack(*request, response);
+      const bool backs_off = !request->has_delay() && !request->reject() && !request->snooze();
       for (const v1::LeaseRef& lease : request->leases()) {
         const int64_t delay_ms = request->delay().seconds() * 1000 + request->delay().nanos() / 1'000'000;
-        cluster_.nack_delays_ms.push_back(request->backoff() ? FakeCluster::kBackoff : delay_ms);
+        cluster_.nack_delays_ms.push_back(backs_off ? FakeCluster::kBackoff : delay_ms);
         cluster_.nacked.push_back(absl::StrCat(lease.task_id(), ": ", request->reason()));
         if (lease.has_progress()) cluster_.nack_notes.push_back(lease.progress().note());
         if (request->reject()) cluster_.rejected.push_back(lease.task_id());

@@ -138,11 +138,35 @@ TEST_F(WorkerEnd, TheNextAttemptOfATaskStopsTheOneBefore) {
       Start({.parallelism = 2, .tasks_max = 2}, [&](const v1::LeasedTask& task, const std::stop_token& stop) {
         if (task.lease_token() == 8) return Verdict::Done();
         Put("twice", absl::ZeroDuration(), 8);
-        return AwaitStop(stop);
+        AwaitStop(stop);
+        return Verdict::Retry("stopped");
       });
   EXPECT_TRUE(worker.Wait().ok());
   const auto look = cluster_.Look();
   EXPECT_THAT(cluster_.acked, ElementsAre("twice"));
+  EXPECT_TRUE(cluster_.nacked.empty());
+}
+
+TEST_F(WorkerEnd, WorkThatIsDoneAfterALostLeaseIsAcknowledged) {
+  Put("late");
+  Worker& worker =
+      Start({.parallelism = 2, .tasks_max = 2}, [&](const v1::LeasedTask& task, const std::stop_token& stop) {
+        if (task.lease_token() == 8) return Verdict::Leave();
+        Put("late", absl::ZeroDuration(), 8);  // ends this attempt
+        return AwaitStop(stop);
+      });
+  EXPECT_TRUE(worker.Wait().ok());
+  const auto look = cluster_.Look();
+  EXPECT_THAT(cluster_.acked, ElementsAre("late"));
+}
+
+TEST_F(WorkerEnd, WorkThatIsDoneAfterItsTimeLimitIsNot) {
+  Put("slow", absl::Milliseconds(500));
+  Worker& worker =
+      Start({.tasks_max = 1}, [](const v1::LeasedTask&, const std::stop_token& stop) { return AwaitStop(stop); });
+  EXPECT_TRUE(worker.Wait().ok());
+  const auto look = cluster_.Look();
+  EXPECT_TRUE(cluster_.acked.empty());
 }
 
 TEST_F(WorkerEnd, NothingIsKeptOfTasksThatHaveEnded) {

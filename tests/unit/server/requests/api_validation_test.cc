@@ -499,6 +499,7 @@ TEST(ApiValidation, ARedriveWithoutARequestIdGetsAGeneratedOne) {
   std::string command;
   storage::v1::TaskQuery query;
   v1::RedriveTasksRequest request;
+  request.add_task_ids("a");
   storage::v1::Command made[3];
   for (storage::v1::Command& one : made) {
     ASSERT_FALSE(PlanRedrive(request, {}, &command, &query).has_value());
@@ -516,6 +517,8 @@ TEST(ApiValidation, ARedriveTakesTaskIdsOrAMaximum) {
   storage::v1::TaskQuery query;
   storage::v1::Command made;
   v1::RedriveTasksRequest request;
+  EXPECT_EQ(PlanRedrive(request, {}, &command, &query).value().reason, "SELECTION_EMPTY");
+  request.set_max_tasks(1000);
   ASSERT_FALSE(PlanRedrive(request, {}, &command, &query).has_value());
   ASSERT_TRUE(made.ParseFromString(command));
   EXPECT_EQ(made.redrive().queue(), "default");

@@ -56,6 +56,27 @@ TEST(Config, DefaultsDependOnTheId) {
   EXPECT_EQ(config->max_attempts, 20U);
 }
 
+TEST(Config, APathWithLeftoversOfAnEnvFileIsRefused) {
+  const Flags leftovers = {{"\"/srv/fila\"", "quotes"},
+                           {"'/srv/fila'", "quotes"},
+                           {"/srv/fila\r", "carriage return"},
+                           {" /srv/fila", "white space"},
+                           {"/srv/fila\t", "white space"},
+                           {"/srv/fila # fast", "comment"},
+                           {"~/fila", "~"},
+                           {"$HOME/fila", "variable"},
+                           {"/srv/${NAME}", "variable"}};
+  for (const char* name : {"data_dir", "restore", "tls_cert", "tls_key", "tls_ca", "peer_tls_cert", "peer_tls_key",
+                           "peer_tls_ca", "auth_file"}) {
+    for (const auto& [path, why] : leftovers) {
+      EXPECT_THAT(ErrorOf({{name, path}}), AllOf(HasSubstr(name), HasSubstr(": this "), HasSubstr(why)));
+    }
+  }
+  for (const char* path : {"/srv/my fila", "/srv/ana's/fila", "/srv/#2", "./~", "/srv/a$b"}) {
+    EXPECT_TRUE(Configure({{"data_dir", path}}).ok()) << path;
+  }
+}
+
 TEST(Config, OtherHostsThanLoopbackMustBeAllowed) {
   for (const char* host : {"127.0.0.1", "127.1.2.3", "::1", "[::1]", "localhost"}) {
     EXPECT_TRUE(Configure({{"host", host}}).ok()) << host;
