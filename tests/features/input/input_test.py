@@ -319,10 +319,13 @@ class OthersText(Case):
 
     def test_is_escaped_in_messages(self):
         nack = {"leases": [self.lease(self.NAME)], "reason": self.TEXT, "reject": True}
-        NODES.call(f"queues/{self.queue}/tasks:nack", nack)
-        again = ("enqueue", "--task-id", self.NAME, "--group", self.NAME, "--header", f"note={self.TEXT}", "--wait")
-        self.shows((*again, "--payload", ""), f"task {self.NAME_SHOWN}: Nothing was added",
-                   f"for good: {self.TEXT_SHOWN}")
+        again = ("enqueue", "--task-id", self.NAME, "--header", f"note={self.TEXT}", "--wait", "--queue", self.queue)
+        with subprocess.Popen([PROGRAMS / "fila", *again, "--payload", ""], env={"FILA_SERVERS": NODES.servers},
+                              stderr=subprocess.PIPE) as waiting:
+            said = waiting.stderr.readline()
+            NODES.call(f"queues/{self.queue}/tasks:nack", nack)
+            said += waiting.stderr.read()
+        self.assert_escaped(said.decode(), f"task {self.NAME_SHOWN}: ", f"for good: {self.TEXT_SHOWN}")
         self.shows(("enqueue", "--file", self.TEXT), self.TEXT_SHOWN)
         self.shows(("task", "list", f"--{self.NAME}"), self.NAME_SHOWN)
 
