@@ -87,5 +87,6 @@ class DeadLetters(Case):
             self.assertEqual(c.call("queues/why/tasks:redrive", chosen)["redriven"], "2")
             self.assertEqual(c.call("queues/why/tasks:cancel", {"selection": chosen})["cancelled"], "2")
         self.assertEqual(len(c.call(f"queues/why/tasks?filter.cause={cause}")["tasks"]), 2)
-        self.assert_refused("CAUSE_WITHOUT_STATE", "queues/why/tasks:erase", {"selection": {"filter": {"cause": cause}}})
+        in_history = {"selection": {"filter": {"cause": cause}}}
+        self.assert_refused("CAUSE_WITHOUT_STATE", "queues/why/tasks:erase", in_history)
         self.assert_refused("CAUSE_WITHOUT_STATE", f"queues/why/tasks?filter.cause={cause}&filter.states=1")
