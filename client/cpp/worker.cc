@@ -12,6 +12,18 @@
 namespace fila::client {
 namespace {
 
+// An ack counts even after a lost lease. But a handler that was asked to stop may return Done with half of its work.
+Verdict AfterStop(Verdict verdict) {
+  return verdict.kind == Verdict::Kind::kAck ? Verdict::Retry("the handler was asked to stop") : verdict;
+}
+
+HandlerThread::Handler WithoutLateDone(Worker::StoppableHandler handler) {
+  return [handler = std::move(handler)](const v1::LeasedTask& task, const std::stop_token& stop) {
+    Verdict verdict = handler(task, stop);
+    return stop.stop_requested() ? AfterStop(std::move(verdict)) : std::move(verdict);
+  };
+}
+
 HandlerThread::Handler WithToken(Worker::Handler handler) {
   return [handler = std::move(handler)](const v1::LeasedTask& task, const std::stop_token&) { return handler(task); };
 }
@@ -21,8 +33,10 @@ HandlerThread::Handler WithToken(Worker::AttemptHandler handler, std::shared_ptr
     v1::LeasedTask lease;
     lease.set_task_id(task.task_id());
     lease.set_lease_token(task.lease_token());
-    return handler(task, Attempt(std::move(stop), std::bind_front(&HandlerDesk::Report, desk, lease),
-                                 desk->stopping_token(), std::bind_front(&HandlerDesk::SaveCheckpoint, desk, lease)));
+    const Attempt attempt(std::move(stop), std::bind_front(&HandlerDesk::Report, desk, lease), desk->stopping_token(),
+                          std::bind_front(&HandlerDesk::SaveCheckpoint, desk, lease));
+    Verdict verdict = handler(task, attempt);
+    return MayHaveStoppedEarly(attempt) ? AfterStop(std::move(verdict)) : std::move(verdict);
   };
 }
 
@@ -39,6 +53,7 @@ Worker::Worker(Client& client, WorkerOptions options, Handler handler, Stoppable
   }
   core_ =
       std::make_unique<WorkerCore>(client, std::move(options), /*stoppable=*/handler == nullptr, std::move(settled));
+  if (stoppable != nullptr) stoppable = WithoutLateDone(std::move(stoppable));
   if (handler != nullptr) stoppable = WithToken(std::move(handler));
   if (with_attempt != nullptr) stoppable = WithToken(std::move(with_attempt), core_->desk());
   core_->Start(std::move(stoppable));  // only now, because a handler may call this worker

@@ -7,8 +7,7 @@
 //
 // A handler that can take long should have a `const Attempt&` as its second parameter, or only its std::stop_token. The
 // token asks it to stop when the attempt is over: its time limit has passed, the task was cancelled or released, or the
-// lease was lost. It also does so when the worker's grace period ends. Return Done only if the work is done: it
-// still counts after a lost lease, until the task is leased again.
+// lease was lost. It also does so when the worker's grace period ends.
 //
 // The worker *abandons* a handler that is still running after WorkerOptions::grace or stuck_after: Wait and the
 // destructor return, although its thread goes on. The function object and its task stay valid. But whatever else it

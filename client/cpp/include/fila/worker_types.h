@@ -6,8 +6,10 @@
 #error "Fila's worker needs C++20: compile with -std=c++20"
 #endif
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -109,10 +111,13 @@ class Attempt {
       : stop_(std::move(stop)), report_(std::move(report)), stopping_(std::move(stopping)), save_(std::move(save)) {}
 
   // Whether the handler should return: the time limit has passed, the task was cancelled or released, the lease was
-  // lost, or the worker's grace period has ended. A handler that stops early must not return Done: after a lost
-  // lease, that is still sent, so that work that is done is not repeated. No other verdict counts any more.
-  bool stop_requested() const { return stop_.stop_requested(); }
-  const std::stop_token& stop_token() const { return stop_; }
+  // lost, or the worker's grace period has ended. Its verdict no longer counts once it has seen that, or could have
+  // through the token. Otherwise it has done all its work, so Done is sent even after a lost lease.
+  bool stop_requested() const { return stop_.stop_requested() && stop_token().stop_requested(); }
+  const std::stop_token& stop_token() const {
+    *watched_ = true;
+    return stop_;
+  }
 
   // Says how far the task is; see Worker::ReportProgress. A `total` of 0 means unknown.
   void ReportProgress(uint64_t done, uint64_t total = 0, std::string note = {}) const {
@@ -136,7 +141,12 @@ class Attempt {
   }
 
  private:
+  friend bool MayHaveStoppedEarly(const Attempt& attempt) {
+    return attempt.stop_.stop_requested() && *attempt.watched_;
+  }
+
   std::stop_token stop_;
+  std::shared_ptr<std::atomic<bool>> watched_ = std::make_shared<std::atomic<bool>>(false);
   std::function<void(v1::Progress)> report_;
   std::stop_token stopping_;
   std::function<absl::Status(std::string)> save_;

@@ -39,7 +39,8 @@ class WorkerEnd : public ::testing::Test {
   }
 
   // Gives the handler its worker, and a log that says nothing.
-  Worker& Start(WorkerOptions options, const std::function<Verdict(const v1::LeasedTask&, std::stop_token)>& handler) {
+  template <typename Handler>
+  Worker& Start(WorkerOptions options, const Handler& handler) {
     options.log = [](const std::string&) {};
     const std::lock_guard lock(starting_);
     return worker_.emplace(client_, std::move(options), handler, nullptr);
@@ -138,8 +139,7 @@ TEST_F(WorkerEnd, TheNextAttemptOfATaskStopsTheOneBefore) {
       Start({.parallelism = 2, .tasks_max = 2}, [&](const v1::LeasedTask& task, const std::stop_token& stop) {
         if (task.lease_token() == 8) return Verdict::Done();
         Put("twice", absl::ZeroDuration(), 8);
-        AwaitStop(stop);
-        return Verdict::Retry("stopped");
+        return AwaitStop(stop);
       });
   EXPECT_TRUE(worker.Wait().ok());
   const auto look = cluster_.Look();
@@ -147,14 +147,20 @@ TEST_F(WorkerEnd, TheNextAttemptOfATaskStopsTheOneBefore) {
   EXPECT_TRUE(cluster_.nacked.empty());
 }
 
-TEST_F(WorkerEnd, WorkThatIsDoneAfterALostLeaseIsAcknowledged) {
+TEST_F(WorkerEnd, DoneAfterALostLeaseIsSentUnlessTheHandlerKnewOfTheLoss) {
   Put("late");
-  Worker& worker =
-      Start({.parallelism = 2, .tasks_max = 2}, [&](const v1::LeasedTask& task, const std::stop_token& stop) {
-        if (task.lease_token() == 8) return Verdict::Leave();
-        Put("late", absl::ZeroDuration(), 8);  // ends this attempt
-        return AwaitStop(stop);
-      });
+  Put("half");
+  std::latch redelivered(2);
+  Worker& worker = Start({.parallelism = 4, .tasks_max = 4}, [&](const v1::LeasedTask& task, const Attempt& attempt) {
+    if (task.lease_token() == 8) {
+      redelivered.count_down();
+      return Verdict::Leave();
+    }
+    Put(task.task_id(), absl::ZeroDuration(), 8);  // ends this attempt
+    redelivered.wait();
+    EXPECT_TRUE(task.task_id() == "late" || attempt.stop_requested());
+    return Verdict::Done();
+  });
   EXPECT_TRUE(worker.Wait().ok());
   const auto look = cluster_.Look();
   EXPECT_THAT(cluster_.acked, ElementsAre("late"));
