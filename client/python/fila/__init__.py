@@ -12,7 +12,7 @@
 from fila._worker import Worker, worker
 from fila.client import Client
 from fila.errors import (BatchFailed, Conflict, Denied, Error, Invalid, LeaseLost, NotDone, NotFound, Refused,
-                         SetNotOpen, TaskFailed, Unavailable, UpgradeNeeded, WorkerStuck)
+                         ResultLost, SetNotOpen, TaskFailed, Unavailable, UpgradeNeeded, WorkerStuck)
 from fila.hooks import Enqueue, Hook
 from fila.queues import Queue, QueueSettings, Rate
 from fila.schedules import Schedule
@@ -22,5 +22,5 @@ from fila.tasks import Done, FinishedSet, Later, NewTask, Receipt, Reject, Resul
 
 __all__ = ["BatchFailed", "Client", "Conflict", "Denied", "Done", "Enqueue", "Error", "FinishedSet", "Hook", "Invalid",
            "Later", "LeaseLost", "NewTask", "NotDone", "NotFound", "Progress", "Queue", "QueueSettings", "Rate",
-           "Receipt", "Refused", "Reject", "Result", "Retry", "Schedule", "SetNotOpen", "Task", "TaskFailed", "TaskSet",
-           "TaskStatus", "Unavailable", "UpgradeNeeded", "Worker", "WorkerStuck", "worker"]
+           "Receipt", "Refused", "Reject", "Result", "ResultLost", "Retry", "Schedule", "SetNotOpen", "Task",
+           "TaskFailed", "TaskSet", "TaskStatus", "Unavailable", "UpgradeNeeded", "Worker", "WorkerStuck", "worker"]

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sized
 from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple, Union
 
 from fila import _arguments, _clock
-from fila._ids import new_id
+from fila._ids import FIRST_REQUEST, new_id
 from fila._steps import Pause, Steps
 from fila.errors import BatchFailed, Error, Invalid, batch_stopped, failure_of
 from fila.hooks import Edit
@@ -48,6 +48,7 @@ class Batches:
         self._receipts: List[Optional[Receipt]] = []  # one for each task that has been read
         self._errors: Dict[int, Error] = {}
         self._new_ids: Set[str] = builtins.set()
+        self._request_id = new_id()
         self._began = False  # to send
         self._all_read = False
 
@@ -97,6 +98,7 @@ class Batches:
             if self._set and not message.set:
                 message.set = self._set
             edit(message)
+            message.request_id = FIRST_REQUEST if message.task_id in self._new_ids else self._request_id
             yield position, message
         self._all_read = True
 

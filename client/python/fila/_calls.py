@@ -9,12 +9,12 @@ from __future__ import annotations
 import copy
 import logging
 import random
-from typing import Any, Iterable, List, Optional, Sequence, Set, Tuple, Union
+from typing import Any, Callable, Iterable, List, Optional, Sequence, Set, Tuple, Union
 
 from fila import _arguments, _clock, _hooked
 from fila._across import OWN_QUEUES, Across
 from fila._batches import Batches, BatchSize
-from fila._ids import new_id
+from fila._ids import FIRST_REQUEST, new_id
 from fila._member_changes import note_seen_voters
 from fila._route import Route
 from fila._schedule_calls import ScheduleCalls
@@ -37,6 +37,7 @@ WAIT_SECONDS_MOST = 60.0  # a node refuses a longer wait
 WAITS_MOST = 4000  # at a node at the same time; it allows 8,192 calls from one address
 POLL_SECONDS = 5.0  # between the calls of the other waits
 PAUSE_FIRST, PAUSE_MOST = 0.01, 0.5
+HELD_SECONDS = 0.02  # between two looks at whether a held call can go on
 WARNINGS_APART_SECONDS = 10.0  # however many calls have to wait
 SLOWEST_BYTES_PER_SECOND = 8 << 10
 
@@ -70,20 +71,29 @@ def _wait_of(request: Any) -> float:
     return seconds if 0 < seconds <= WAIT_SECONDS_MOST else 0.0
 
 
+def _new_tasks(request: Any) -> Iterable[Any]:
+    """The messages that have the ids of the tasks that it adds."""
+    if isinstance(request, queue_pb2.EnqueueRequest):
+        return [request.task]
+    if isinstance(request, queue_pb2.EnqueueBatchRequest):
+        return request.tasks
+    return [request] if isinstance(request, schedule_pb2.RunScheduleRequest) else []
+
+
 def _identified(original: Any) -> Any:
     """A copy with its own ids: a repeated call has no second effect, and the caller can use the request for another call."""
     method_of(original)
     request = type(original)()
     request.CopyFrom(original)
-    if isinstance(request, set_pb2.OpenSetRequest):  # the cluster names the follow-up task
-        return request
     fields = request.DESCRIPTOR.fields_by_name
     if "new_task_id" in fields:
         request.new_task_id = request.new_task_id or new_id()
     if "request_id" in fields:
         request.request_id = request.request_id or new_id()
-    tasks = [request.task] if "task" in fields else request.tasks if "tasks" in fields else []
-    for task in [request] if isinstance(request, schedule_pb2.RunScheduleRequest) else tasks:
+    request_id = ""  # one for all its tasks
+    for task in _new_tasks(request):
+        if not task.request_id:
+            task.request_id = request_id = request_id or new_id()
         task.task_id = task.task_id or new_id()
     return request
 
@@ -107,11 +117,14 @@ class Calls:
         response, _ = yield from self._repeat(_identified(request), timeout, own_ids)
         return response
 
-    def timed_call(self, request: Any, *, timeout: Optional[float] = None) -> Steps[Tuple[Any, float]]:
-        """Also the earliest time at which the call can have taken effect, if it was repeated; otherwise now."""
-        return self._repeat(_identified(request), timeout)
+    def timed_call(self, request: Any, *, timeout: Optional[float] = None,
+                   is_held: Optional[Callable[[], bool]] = None) -> Steps[Tuple[Any, float]]:
+        """Also the earliest time at which the call can have taken effect, if it was repeated; otherwise now.
+        No try begins while `is_held`."""
+        return self._repeat(_identified(request), timeout, is_held=is_held)
 
-    def _repeat(self, request: Any, timeout: Optional[float] = None, own_ids: bool = False) -> Steps[Tuple[Any, float]]:
+    def _repeat(self, request: Any, timeout: Optional[float] = None, own_ids: bool = False,
+                is_held: Optional[Callable[[], bool]] = None) -> Steps[Tuple[Any, float]]:
         """The request has its ids, and may be changed."""
         began, wait = _clock.now(), _wait_of(request)
         kind = SharedTry if _fits_in_batch(request) else Try
@@ -122,6 +135,9 @@ class Calls:
             node = ""
             try:
                 node = yield from self._route.find(deadline)
+                while is_held and is_held():
+                    yield Pause(HELD_SECONDS)
+                    deadline = max(deadline, _clock.now() + wait + TRY_SECONDS)
                 left = deadline - _clock.now()
                 step = kind(node, request, min(left, patience + wait + upload), self._route.cluster_for(node))
                 yield from note_seen_voters(step)
@@ -158,6 +174,7 @@ class Calls:
 
         def send(edit: Edit) -> Steps[Any]:
             edit(message)
+            message.request_id = FIRST_REQUEST if made and message.task_id == made else new_id()
             return self._repeat(queue_pb2.EnqueueRequest(queue=name, task=message))
 
         response, _ = yield from _hooked.enqueue(self.hooks, Enqueue(name), send)

@@ -68,6 +68,9 @@ class Checkpoints:
             raise _lost(task)
         try:
             return asyncio.run_coroutine_threadsafe(on_loop(), self._loop).result()
+        except LeaseLost:
+            task._warned = True
+            raise
         except concurrent.futures.CancelledError:  # the worker did not wait for this handler
             raise _lost(task) from None
 

@@ -2,21 +2,28 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import enum
 import json
+import math
 import re
+import reprlib
 from collections import deque
 from collections.abc import Mapping, Set
 from datetime import date, time, timedelta
 from decimal import Decimal
 from pathlib import PurePath
-from typing import Any
+from typing import Any, Tuple
 from uuid import UUID
 
 from fila._arguments import invalid
 
 _MASK = "*" * 10  # pydantic's
+_STAND_INS: Tuple[Tuple[Tuple[type, ...], str], ...] = (
+    ((date, time), "its isoformat()"), ((tuple, Set, deque, range), "a list"), ((Mapping,), "a plain dict"),
+    ((enum.Enum,), "its value"), ((UUID, Decimal, PurePath), "a str"), ((bytes, bytearray), "its hex()"),
+    ((object,), "a dict, list, str or number"))
 
 
 class NoPayload:
@@ -32,9 +39,32 @@ def encode(value: object, name: str = "payload") -> bytes:
     return _encode(value, name, as_text=isinstance(value, str))
 
 
-def encode_json(value: object, name: str) -> bytes:
-    """A str too is JSON, so that it comes back as one."""
+def encode_exactly(value: object, name: str) -> bytes:
+    """As JSON, a str too. Raises TypeError or Invalid for a value that json.loads would not bring back."""
+    with contextlib.suppress(RecursionError):  # _encode explains that
+        _check_plain(value, name, "")
     return _encode(value, name, as_text=False)
+
+
+def _check_plain(value: Any, name: str, path: str) -> None:
+    """A subclass of str, int or float passes, because an equal value comes back. An enum's member does not."""
+    def described(part: object) -> str:
+        return f"{reprlib.repr(part)} ({type(part).__name__}){path and ' at '}{path}"
+
+    if type(value) is list:
+        for position, item in enumerate(value):
+            _check_plain(item, name, f"{path}[{position}]")
+    elif type(value) is dict:
+        for key, item in value.items():
+            if not isinstance(key, str) or isinstance(key, enum.Enum):
+                raise TypeError(f"{name} has the key {described(key)}, which would come back as a str; use str keys")
+            _check_plain(item, name, f"{path}[{key!r}]")
+    elif isinstance(value, float) and not math.isfinite(value):
+        raise invalid(name, f"has {described(value)}, which JSON can't hold; save None or a str instead")
+    elif isinstance(value, enum.Enum) or not (value is None or isinstance(value, (str, int, float))):
+        instead = next(advice for kinds, advice in _STAND_INS if isinstance(value, kinds))
+        raise TypeError(f"{name} has {described(value)}, which would come back as another type; "
+                        f"save {instead} instead, and convert it when you read it")
 
 
 def _encode(value: Any, name: str, *, as_text: bool) -> bytes:

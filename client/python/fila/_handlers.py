@@ -66,7 +66,7 @@ class Attempt:
         self.task = task
         self.ended: "asyncio.Future[None]" = asyncio.get_running_loop().create_future()  # the handler may go on
         self.seconds = 0.0  # that the handler took
-        self.interrupted = False  # the cluster has ended this attempt, so its outcome does not count
+        self.interrupted = False  # the cluster has ended this attempt, so only a success can still count
         self.overdue = 0  # how often in a row its lease was seen to have run out
         self.coroutine: "Optional[asyncio.Task[Outcome]]" = None  # while it runs
         self.inbox: "Optional[queue.Queue[Action]]" = None  # of its thread, which waits for the epilogue
@@ -79,6 +79,11 @@ class Attempt:
         else:
             self._outcome = outcome
             self.ended.set_result(None)
+
+    def cancel_coroutine(self) -> None:
+        """One that catches this and returns may have left its work unfinished."""
+        if self.coroutine and self.coroutine.cancel():
+            self.task._warned = True
 
     def take_outcome(self) -> Outcome:
         """Once, after it has ended."""
@@ -96,10 +101,12 @@ class Handlers:
     concurrent.futures do.
 
     An interrupted handler that goes on is left behind, and the next task gets its place. Once too many are, it keeps
-    its place. When no place is left, `on_stuck` is called. `on_begin` is called before each handler.
+    its place. When no place is left, `on_stuck` is called. `on_begin` is called before each handler, and
+    `on_late` gets what one returns after it was left behind.
     """
 
-    def __init__(self, worker: Worker, on_begin: Callable[[], None], on_stuck: Callable[[WorkerStuck], None]) -> None:
+    def __init__(self, worker: Worker, on_begin: Callable[[], None], on_stuck: Callable[[WorkerStuck], None],
+                 on_late: Callable[[Task, object], None]) -> None:
         self.unfinished: Set[Attempt] = set()  # their handlers have not returned
         self.epilogues: Set[Attempt] = set()  # they have ended, and keep their places until Task._epilogue has run
         self.reporting = 0  # epilogues that have been started, and have not ended
@@ -107,6 +114,7 @@ class Handlers:
         self._worker = worker
         self._on_begin = on_begin
         self._on_stuck = on_stuck
+        self._on_late = on_late
         self._is_async = is_async(worker.handler)
         self._loop = asyncio.get_running_loop()
         self._waiting: "queue.Queue[Optional[Attempt]]" = new_queue()
@@ -133,7 +141,7 @@ class Handlers:
         return attempt
 
     def interrupt(self, attempt: Attempt) -> None:
-        """As cancel(), but the outcome does not count, and a thread has a moment to end too."""
+        """As cancel(), but a failure does not count, and a thread has a moment to end too."""
         attempt.interrupted = True
         self.cancelled_coroutines += bool(attempt.coroutine)
         self._ask_to_end(attempt)
@@ -199,15 +207,14 @@ class Handlers:
 
     def _ask_to_end(self, attempt: Attempt) -> None:
         attempt.task.leased_until = 0.0
-        if attempt.coroutine:
-            attempt.coroutine.cancel()
+        attempt.cancel_coroutine()
         attempt.unless_ended(END_SECONDS, self._leave_behind, attempt)
 
     def _leave_behind(self, attempt: Attempt) -> None:
         if attempt.ended.done():
             return
         if self._stopping or len(self._left_behind) < LEFT_BEHIND_MOST + self._worker.concurrency:
-            log.warning("the handler of task %s goes on in vain; it should end once task.lease_lost is true",
+            log.warning("the handler of task %s goes on without its lease; it should end once task.lease_lost is true",
                         attempt.task.id)
             self._left_behind.add(attempt)
             return attempt.end((None, asyncio.CancelledError()))
@@ -232,6 +239,8 @@ class Handlers:
             attempts.discard(attempt)
         if inspect.isgenerator(outcome[0]) or inspect.isasyncgen(outcome[0]):
             outcome = None, TypeError("the handler returned a generator, whose code has not run")
+        if attempt.interrupted and attempt.ended.done() and outcome[1] is None and not inspect.isawaitable(outcome[0]):
+            self._on_late(attempt.task, outcome[0])
         attempt.end(outcome)
         if self._in_place and len(self._left_behind) < LEFT_BEHIND_MOST + self._worker.concurrency:
             self._leave_behind(self._in_place.pop())

@@ -6,6 +6,9 @@ import os
 import threading
 import time
 
+# The request id for a task whose id this package has made. No other call has that task id, so a constant is enough.
+FIRST_REQUEST = "0"
+
 _lock = threading.Lock()
 _last = 0  # in 4096ths of a millisecond
 

@@ -7,6 +7,7 @@ A task stays leased only if no node answers before a stopping worker gives up; o
 from __future__ import annotations
 
 import asyncio
+import inspect
 import logging
 import math
 import os
@@ -155,13 +156,19 @@ def _warn_of_rivals(calls: _calls.Calls, worker: Worker) -> None:
             return
 
 
+def _counts_late(task: Task, value: object) -> bool:
+    """Whether to ack a task whose handler has returned after its lease. The cluster accepts that until the next lease.
+    But a handler that knew of the loss may have returned early."""
+    return not task._warned and not task.timed_out and value is not UNBEGUN and not inspect.isawaitable(value)
+
+
 class _Shift:
     """One worker at work. It calls `fail` if a part of it has broken, and `on_stuck` if no place is left."""
 
     def __init__(self, carry_out: CarryOut, calls: _calls.Calls, worker: Worker, fail: Callable[[BaseException], None],
                  on_stuck: Callable[[WorkerStuck], None]) -> None:
         wrapped = _databases.cleaned(worker, lambda each: _hooked.worker(calls.hooks, each))
-        self.handlers = Handlers(wrapped, gil_timer.start, on_stuck)
+        self.handlers = Handlers(wrapped, gil_timer.start, on_stuck, self._settle_left_behind)
         self._fail = fail
         self._carry_out = carry_out
         self._calls = calls
@@ -176,6 +183,7 @@ class _Shift:
         self._changed = asyncio.Event()
         self._stopping = False
         self._hurried = False
+        self._has_ended = False  # so it settles nothing more
         self._awake_at = 0.0  # the tick before the last, because the last one may have ended a blockage
         self._grace_ends = math.inf
         self._held: Dict[Task, float] = {}  # with when to extend their leases
@@ -224,6 +232,7 @@ class _Shift:
             elif _clock.now() >= useful_until and not self.handlers.reporting:
                 break
             await asyncio.wait(self._jobs, timeout=TICK_SECONDS)
+        self._has_ended = True
         self._settler.close()
         if self._jobs:
             log.warning("no node has answered, so tasks of queue %s may stay leased" if verdicts or self._returning
@@ -268,7 +277,7 @@ class _Shift:
         request = queue_pb2.DequeueRequest(
             queue=self._worker.queue, max_tasks=wanted, prefetch=prefetch, wait=duration(_calls.WAIT_SECONDS),
             lease_duration=duration(self._own_lease or 0), worker_id=self._name, worker_info=self._info, request_id=new_id())
-        call = asyncio.ensure_future(self._carry_out(self._calls.timed_call(request)))
+        call = asyncio.ensure_future(self._carry_out(self._calls.timed_call(request, is_held=self._settler.is_late)))
         call.add_done_callback(lambda _: self._changed.set())
         while not call.done() and not self._stopping:
             await self._change()
@@ -404,7 +413,7 @@ class _Shift:
         try:
             if error is not None and not attempt.interrupted and not self._hurried:
                 await self._checkpoints.finish(task)
-            if not attempt.interrupted:
+            if not attempt.interrupted or (error is None and _counts_late(task, value)):
                 await self._settler.settle(task, self._settlement(task, value, error))
             if task._epilogue:
                 self._held.pop(task, None)
@@ -420,13 +429,17 @@ class _Shift:
             forget_traceback(error)
             self._held.pop(task, None)
 
+    def _settle_left_behind(self, task: Task, value: object) -> None:
+        if _counts_late(task, value) and not self._has_ended:
+            self._start_job(self._settler.settle(task, self._settlement(task, value, None)))
+
     def _settlement(self, task: Task, value: object, error: Optional[BaseException]) -> Settlement:
         if isinstance(error, asyncio.CancelledError):
             if self._hurried:
                 return returned(task, "the worker was stopped")
             return returned(task, "the handler was cancelled", None, stack_trace_of(error))
         if error is None and task._warned:  # it may have left its work unfinished
-            return returned(task, "the worker could not extend the lease")
+            return returned(task, f"the worker {'was stopped' if self._hurried else 'could not extend the lease'}")
         if error is None:
             return logged(task, after_success(task, value))
         if isinstance(error, Reject):
@@ -447,9 +460,10 @@ class _Shift:
                 await _clock.sleep(TICK_SECONDS)
                 self._awake_at, now, lease = before, _clock.now(), self.lease
                 if now - before > lease * 2 / 3 and any(before < task.leased_until <= now for task in self._held):
-                    log.error("the worker of queue %s stood still for %.1f s, so its leases of %g s have expired, and their "
-                              "tasks will run again. Either C code held the GIL, or an `async def` blocked the event loop. "
-                              "Give @fila.worker a longer lease=, or move that work to another process",
+                    log.error("the worker of queue %s stood still for %.1f s, so its leases of %g s have expired, and "
+                              "other workers can get their tasks. Either C code held the GIL, or an `async def` blocked "
+                              "the event loop. Give @fila.worker a longer lease=, or "
+                              "move that work to another process",
                               self._worker.queue, now - before, lease)
                 self._cancel_overdue(now)
                 self._watch_time_limits(now)
@@ -474,7 +488,7 @@ class _Shift:
             attempt.overdue = attempt.overdue + 1 if now >= task.leased_until else 0
             if attempt.overdue == ticks and attempt.coroutine and not attempt.interrupted and not self._hurried:
                 log.warning("the lease of task %s has run out; another worker may get it", task.id)
-                attempt.coroutine.cancel()
+                attempt.cancel_coroutine()
 
     def _extend_with_checkpoint(self, task: Task, checkpoint: bytes) -> Awaitable[Any]:
         request = _checkpoints.request_for(task, checkpoint, self.lease)

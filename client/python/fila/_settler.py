@@ -49,6 +49,12 @@ class Settler:
         """False while results pile up, because handlers make them faster than the cluster stores them."""
         return self._acks.unsent_bytes < UNSENT_BYTES_MOST
 
+    def is_late(self) -> bool:
+        """Whether an ack is on its way although its lease may be over. A dequeue must not overtake it: the ack counts
+        only until the task is leased again."""
+        now = _clock.now()
+        return any(is_ack and task.leased_until <= now for task, is_ack in self.unconfirmed.items())
+
     async def settle(self, task: Task, settlement: Settlement) -> None:
         self.unconfirmed[task] = not isinstance(settlement, queue_pb2.NackRequest)
         if isinstance(settlement, queue_pb2.NackRequest):
@@ -97,7 +103,8 @@ class Settler:
                     free = queue_pb2.NackRequest(queue=self._queue, leases=[lease_of(task)], not_begun=True)
                     nack = free if step == _policy.RETURN else returned(task, str(error), delay)
                     return await self._return(task, nack)
-                if not error.maybe_done and (task not in self._held or task.timed_out):
+                has_no_room = error.code == "RESOURCE_EXHAUSTED"
+                if not error.maybe_done and (task.timed_out or (has_no_room and task not in self._held)):
                     return int(queue_pb2.ACK_STATUS_STALE_LEASE)
                 if _clock.now() >= self._quiet_until:
                     self._quiet_until = _clock.now() + QUIET_SECONDS
@@ -107,9 +114,12 @@ class Settler:
 
     async def call(self, request: Any) -> Any:
         """The response. Repeats the call for as long as no node answers. None if it failed for good."""
+        is_held = self.is_late if isinstance(request, queue_pb2.DequeueRequest) else None
         while True:
             try:
-                return await self._carry_out(self._calls.call(request, timeout=_patience(request)))
+                steps = self._calls.timed_call(request, timeout=_patience(request), is_held=is_held)
+                response, _ = await self._carry_out(steps)
+                return response
             except Error as error:
                 if not error.temporary:
                     log.error("tasks of queue %s stay leased: %s", self._queue, error)

@@ -110,6 +110,10 @@ class TaskFailed(Error):
         return self.metadata.get("replaced_by", "")
 
 
+class ResultLost(Error, ValueError):
+    """From reading a Result: the task is done, but its result is missing or incomplete."""
+
+
 class NotDone(Error):
     """The task or set has not ended in time. It goes on."""
 

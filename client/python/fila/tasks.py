@@ -11,7 +11,8 @@ from uuid import UUID
 from google.protobuf import duration_pb2, timestamp_pb2
 
 from fila import _arguments, _clock
-from fila._encoding import NoPayload, encode as encode, encode_json
+from fila._encoding import NoPayload, encode as encode, encode_exactly
+from fila.errors import ResultLost
 from fila.v1 import queue_pb2
 
 Seconds = Union[float, timedelta]
@@ -42,12 +43,12 @@ class NewTask(NoPayload):
     """A payload with options, for many tasks at once (enqueue_many) and for next tasks (Done)."""
 
     payload: object  # bytes, str, or anything JSON
-    id: Label = ""  # a repeat with this id adds nothing, and raises Conflict if the payload's bytes differ; empty: a new id
+    id: Label = ""  # a repeat adds nothing, unless the task is cancelled or dead; empty: a new id
     headers: Mapping[str, str] = field(default_factory=dict)  # strings for the worker, beside the payload
     delay: Seconds = 0.0  # deliver it after this time
     at: Optional[datetime] = None  # or at this time
     priority: int = _Unset(0)  # 0-9; higher ones are delivered first
-    ttl: Optional[Seconds] = None  # don't deliver it later than this after its enqueue, delay included; None: the queue decides
+    ttl: Optional[Seconds] = None  # it expires this long after its enqueue, delay included; None: the queue decides
     group: Label = ""  # groups take turns, such as "customer-17"
     time_limit: Optional[Seconds] = None  # an attempt that takes longer fails; None: the queue decides
     set: str = ""  # it becomes a member of this set (Client.open_set)
@@ -109,9 +110,10 @@ class Receipt:
     queue: str  # the queue that has the task
     task_id: str  # the id that you gave, or a new one
     duplicate: bool = False  # an earlier call had already added the task
-    # What has become of that task: "ready", "leased", "delayed", "done", "dead" or "cancelled". Otherwise empty.
+    # What has become of that task: "ready", "leased", "delayed" or "done". It is "dead" or "cancelled" only if it was
+    # replaced, or ended while this call was being retried. Otherwise empty.
     first_state: str = field(default="", compare=False)
-    # If the task will not run as you asked: the reason, such as "EXPIRES_BEFORE_DUE". Otherwise empty.
+    # If the task will not run as you asked: the reason, such as "ID_OF_CANCELLED_TASK". Otherwise empty.
     warning: str = field(default="", compare=False, repr=False)
 
 
@@ -139,18 +141,31 @@ class _Body:
         return json.loads(self.payload)
 
 
-@dataclass(frozen=True)
-class Result(_Body):
-    """What the handler of a task returned."""
+@dataclass(frozen=True, init=False)
+class Result:
+    """What the handler of a task returned. If it has a `problem`, reading it raises ResultLost."""
 
-    payload: bytes = field(repr=False)  # the return value, encoded like a payload
-    problem: str = ""  # why the payload is missing, although the task is done
+    _payload: bytes = field(repr=False)
+    problem: str = ""  # why the payload is missing or incomplete, although the task is done
+
+    def __init__(self, payload: bytes, problem: str = "") -> None:
+        vars(self).update(_payload=payload, problem=problem)
+
+    @property
+    def payload(self) -> bytes:
+        """The return value, encoded like a task's payload."""
+        if self.problem:
+            raise ResultLost(f"the task is done, but: {self.problem}")
+        return self._payload
+
+    @property
+    def text(self) -> str:
+        """The payload as a str."""
+        return self.payload.decode()
 
     def json(self) -> Any:
         """The payload, decoded as JSON."""
-        if self.problem and not self.payload:
-            raise ValueError(f"the task is done, but: {self.problem}")
-        return super().json()
+        return json.loads(self.payload)
 
 
 @dataclass(frozen=True)
@@ -188,7 +203,7 @@ class Task(_Body):
     last_attempt: bool = False  # if it fails, the task becomes a dead letter
     checkpoint: Any = field(default=None, repr=False)  # what save_checkpoint last got, in this delivery or an earlier one
     stopping: bool = field(default=False, repr=False)  # the worker has begun to stop; `raise Later(0)` hands the task back
-    _warned: bool = field(default=False, init=False, repr=False)  # the handler has seen that the lease is lost
+    _warned: bool = field(default=False, init=False, repr=False)  # the handler knows that the lease is lost
     _progress: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)  # the last report
     _progress_sent: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)
     _accepted: bool = field(default=False, init=False, repr=False)  # the cluster has accepted this attempt's ack or nack
@@ -203,7 +218,7 @@ class Task(_Body):
     @property
     def lease_lost(self) -> bool:
         """Another worker may have the task now, because it has timed out, an operator cancelled it, or no node could be
-        reached for too long. The result of this attempt will not count, so a long handler should stop."""
+        reached for too long. A long handler should stop. Once it has seen True here, what it returns does not count."""
         self._warned = self._warned or _clock.now() >= min(self.leased_until, self.time_limit_at)
         return self._warned
 
@@ -232,10 +247,11 @@ class Task(_Body):
         self._progress = _count(done), _count(total), note
 
     def save_checkpoint(self, value: object) -> Awaitable[None]:
-        """Saves where the next delivery should go on: anything JSON, up to 4 KiB; None removes it. Returns when a majority
-        of the nodes has it. In an `async def`, await it. While no node answers, it tries for as long as the lease lasts.
-        Raises Invalid if it is too large, LeaseLost or Unavailable."""
-        encoded = b"" if value is None else encode_json(value, "the checkpoint")
+        """Saves where the next delivery should go on: plain JSON values, up to 4 KiB; None removes it. Returns when a
+        majority of the nodes has it. In an `async def`, await it. While no node answers, it tries for as long as the
+        lease lasts. Raises TypeError for what would come back as another type, such as a tuple or a date; Invalid if
+        it is too large; LeaseLost or Unavailable."""
+        encoded = b"" if value is None else encode_exactly(value, "the checkpoint")
         if len(encoded) > _CHECKPOINT_BYTES:
             raise _arguments.invalid("the checkpoint", f"has {len(encoded)} bytes; the limit is {_CHECKPOINT_BYTES}",
                                      "CHECKPOINT_TOO_LARGE")

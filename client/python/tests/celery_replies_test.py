@@ -99,7 +99,7 @@ def store(queue, shop=SHARED):
 
 
 class Warnings(unittest.TestCase):
-    def test_are_about_the_users_tasks_and_not_about_markers(self):
+    def test_are_about_neither_markers_nor_countdowns(self):
         queue, marker = str(uuid.uuid4()), replies._id_of_result("task")
         with SHARED.app.connection() as connection:
             connection.connect().fila.call(replies._marker(queue, marker))
@@ -108,9 +108,8 @@ class Warnings(unittest.TestCase):
         with mock.patch.object(_warnings, "log") as log:
             store(queue)
             SHARED.app.send_task("any", queue="lasting", countdown=3600, expires=60, ignore_result=True)
-            log.warning.assert_not_called()
             SHARED.app.send_task("any", queue="brief", countdown=3600, ignore_result=True)
-            self.assertIn("EXPIRES_BEFORE_DUE", str(log.warning.call_args))
+            log.warning.assert_not_called()
 
 
 class AQueueGoes(unittest.TestCase):

@@ -25,7 +25,7 @@ from reports import Reports  # noqa: F401
 import fila
 import fila.aio
 from fila import _settings, _steps, _wire
-from fila.v1 import admin_pb2, cluster_pb2
+from fila.v1 import admin_pb2, cluster_pb2, queue_pb2
 
 HERE = pathlib.Path(__file__).resolve().parent
 BACKLOG, BATCH = 300, 20  # tasks
@@ -187,6 +187,19 @@ class Handlers(WithCluster):
             selection = admin_pb2.TaskSelection(task_ids=[receipt.task_id])
             self.client.call(admin_pb2.CancelTasksRequest(queue="lost", selection=selection))
             wait_until("the handler has noticed", lambda: noticed)
+
+    def test_finish_their_task_even_after_they_were_left_behind(self):
+        @fila.worker("late", lease=1)
+        def deaf(task):
+            lease = queue_pb2.LeaseRef(task_id=task.id, lease_token=task.lease_token)
+            self.client.call(queue_pb2.NackRequest(queue="late", leases=[lease], delay={"seconds": 3600}))
+            wait_until("the worker leaves it behind", lambda: "without its lease" in str(logs.output))
+            return "done"
+
+        receipt = self.client.enqueue("late", "")
+        with self.assertLogs("fila", "WARNING") as logs:
+            self.start(deaf)
+            self.assertEqual(self.client.wait(receipt, PATIENCE_SECONDS).text, "done")
 
     def test_are_cancelled_if_no_node_answers_for_longer_than_the_lease(self):
         @fila.worker("alone", lease=1)

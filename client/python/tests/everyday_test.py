@@ -2,12 +2,16 @@
 """Cancelling, queues, schedules, warnings, pydantic and fila.testing's run_tasks, on a real node. Needs a build."""
 
 import asyncio
+import collections
 import dataclasses
+import decimal
+import http
 import sys
 import threading
 import unittest
 import zoneinfo
 from datetime import datetime, timedelta
+from typing import Callable
 from unittest import mock
 
 sys.path.append(f"{sys.path[0]}/../../../tests")
@@ -19,7 +23,7 @@ from pydantic_checks import Models  # noqa: F401 (main() runs it)
 import fila.aio
 import fila.testing
 from fila import _status_call, _warnings
-from fila.v1 import admin_pb2
+from fila.v1 import admin_pb2, queue_pb2
 
 cluster = client = None
 
@@ -67,42 +71,76 @@ class Warnings(Case):
             add()
         return "\n".join(call.args[0] % call.args[1:] for call in log.warning.call_args_list)
 
-    def test_are_logged_once_on_every_path(self):
-        def late(task_id=""):
-            return fila.NewTask("", task_id, delay=3600, ttl=3600)
-
-        async def share():
-            async with fila.aio.Client(cluster.servers) as own:
-                await asyncio.gather(*(own.enqueue("mail", task) for task in [""] * 20 + [late("shared")]))
-
+    def test_are_logged_once_for_a_next_task_that_expires_before_it_is_due(self):
         def follow():
             client.enqueue("first", "")
-            cluster.run_tasks(fila.worker("first")(lambda task: fila.Done(then=[("mail", late("next"))])))
+            late = fila.NewTask("", "next", delay=3600, ttl=3600)
+            cluster.run_tasks(fila.worker("first")(lambda task: fila.Done(then=[("mail", late)])))
 
-        for subject, add in {
-            "task one": lambda: client.enqueue("mail", late("one")),
-            "task shared": lambda: asyncio.run(share()),
-            "task listed": lambda: client.enqueue_many("mail", ["", late("listed")]),
-            "task across": lambda: client.enqueue_across([("other", ""), ("mail", late("across"))], atomic=True),
-            "task next": follow,
-            "set all": lambda: client.open_set("all", "mail", late()),
-            "schedule daily": lambda: client.set_schedule("daily", "mail", late(), every=86400),
-            r"task \S+": lambda: client.run_schedule("daily"),
-        }.items():
-            with self.subTest(subject):
-                self.assertRegex(self.logged(add), f"^{subject}: .*expire before it is due.*EXPIRES_BEFORE_DUE.*$")
+        self.assertRegex(self.logged(follow), "^task next: .*expire before it is due.*EXPIRES_BEFORE_DUE.*$")
 
-    def test_are_only_for_tasks_that_will_not_run_and_hide_no_other_reason(self):
+    def test_are_not_for_tasks_that_will_run(self):
         soon = datetime.now() + timedelta(hours=1)
         client.cancel(client.enqueue("mail", "", id="gone"))
         tasks = [fila.NewTask("", **options) for options in (
-            dict(at=soon, ttl=60), dict(id="gone"), dict(at=soon, ttl=7200), dict(delay=60), dict(ttl=1),
+            dict(id="gone"), dict(at=soon, ttl=7200), dict(delay=60), dict(ttl=1),
             dict(delay=60, ttl=9, replace_key="a", max_delay=5))]
-        self.assertRegex(self.logged(lambda: client.enqueue_many("mail", tasks)), "^.*BEFORE_DUE.*\n.*CANCELLED.*$")
+        self.assertEqual(self.logged(lambda: client.enqueue_many("mail", tasks)), "")
         receipts = client.enqueue_many("mail", tasks)
-        self.assertEqual([each.warning for each in receipts],
-                         ["EXPIRES_BEFORE_DUE", "ID_OF_CANCELLED_TASK", "", "", "", ""])
-        self.assertEqual(receipts[1], fila.Receipt("mail", "gone", True))
+        self.assertEqual([each.warning for each in receipts], [""] * 5)
+        self.assertEqual((receipts[0], receipts[0].first_state), (fila.Receipt("mail", "gone", True), "ready"))
+
+
+def ways_to_add(task: fila.NewTask) -> dict[str, Callable[[], object]]:
+    async def share() -> None:
+        async with fila.aio.Client(cluster.servers) as own:
+            await asyncio.gather(*(own.enqueue("mail", each) for each in [""] * 20 + [task]))
+
+    request = queue_pb2.EnqueueRequest(queue="mail", task=task.message())
+    return {"one": lambda: client.enqueue("mail", task), "shared": lambda: asyncio.run(share()),
+            "listed": lambda: client.enqueue_many("mail", ["", task]), "call": lambda: client.call(request),
+            "across": lambda: client.enqueue_across([("other", ""), ("mail", task)]),
+            "atomic": lambda: client.enqueue_across([("other", ""), ("mail", task)], atomic=True)}
+
+
+class EveryWayToAdd(Case):
+    def test_brings_back_a_cancelled_task_each_time(self):
+        for name, add in ways_to_add(fila.NewTask("", id="again")).items():
+            for _ in range(3):
+                add()
+                self.assertEqual(client.status("mail", "again").state, "ready", name)
+                client.cancel("mail", "again")
+
+    def test_refuses_a_task_that_expires_before_it_is_due(self):
+        late = fila.NewTask("", delay=3600, ttl=3600)
+        for name, add in {**ways_to_add(late), "set": lambda: client.open_set("all", "mail", late),
+                          "schedule": lambda: client.set_schedule("daily", "mail", late, every=86400)}.items():
+            with self.assertRaises(fila.Error, msg=name) as raised:
+                add()
+            error = raised.exception
+            self.assertEqual((error.code, error.reason), ("INVALID_ARGUMENT", "EXPIRES_BEFORE_DUE"), name)
+
+
+class Checkpoints(unittest.TestCase):
+    def test_of_plain_values_come_back_as_they_were(self):
+        task = fila.Task("mail", "7", b"")
+        for value in None, "", "é", 0, 1 << 70, 0.1, False, [], {"page": [1, None, {"done": True}]}:
+            task.save_checkpoint(value)
+            self.assertEqual(repr(task.checkpoint), repr(value))
+
+    def test_that_would_change_are_refused_with_advice(self):
+        task = fila.Task("mail", "7", b"", checkpoint="old")
+        for value, said in (
+                ({"since": [datetime(2027, 1, 1)]}, r"\(datetime\) at \['since'\]\[0\].*isoformat"),
+                ((1, 2), r"\(1, 2\) \(tuple\).*a list"), ({3}, "set.*a list"), ({7: "done"}, "key 7.*str keys"),
+                (decimal.Decimal("1.5"), "Decimal.*a str"), (http.HTTPStatus.OK, "HTTPStatus.*its value"),
+                (collections.Counter(), "Counter.*plain dict"), (fila.Progress(1), "Progress.*a dict"),
+                (b"x", "bytes.*hex"), ([float("nan")], r"nan.* at \[0\].*None")):
+            self.assertRaisesRegex((TypeError, fila.Invalid), said, task.save_checkpoint, value)
+        cycle = []
+        cycle.append(cycle)
+        self.assertRaisesRegex(fila.Invalid, "Circular", task.save_checkpoint, cycle)
+        self.assertEqual(task.checkpoint, "old")
 
 
 class Queues(Case):

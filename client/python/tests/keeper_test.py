@@ -92,7 +92,7 @@ class Keepers(Case):
     def test_wait_at_their_stop_only_for_verdicts_that_can_count(self) -> None:
         async def stop() -> None:
             own = keeper.Keeper(Broker.of(f"fila://{CLUSTER.servers}?timeout=3600", {}, None, None), "", None)
-            for verdict, lost in (link.UNBEGUN, False), (link.ACK, True), (link.ACK, False):
+            for verdict, lost in (link.UNBEGUN, False), (link.REQUEUE, True), (link.ACK, True):
                 last = own._leases.hold(Lease("queue", "task", 1, 1, 0.0, seconds=0.01, lost=lost))
                 own._leases.settle(last, verdict)  # nothing sends it
             stopping = asyncio.ensure_future(own._stop(link.UNBEGUN, 0.01, 3600))
@@ -103,6 +103,22 @@ class Keepers(Case):
 
         with self.assertLogs("fila.celery"):
             asyncio.run(stop())
+
+    def test_let_no_dequeue_overtake_an_ack_that_has_outlasted_its_lease(self) -> None:
+        async def fetch() -> None:
+            own = keeper.Keeper(Broker.of(f"fila://{CLUSTER.servers}", {}, None, None), "", None)
+            await own._client.enqueue("overtaken", "")
+            task, = (await own._client.call(own._request("overtaken", 1))).tasks
+            lease = own._leases.hold(Lease.of(task, own._broker, -3600.0))  # as if it had expired
+            own._leases.settle(lease, link.ACK)  # nothing sends it yet
+            fetching = asyncio.ensure_future(own._insist(own._request("overtaken", 1)))
+            await asyncio.wait([fetching], timeout=0.5)
+            self.assertFalse(fetching.done())
+            await own._leases._settle_decided()
+            await asyncio.wait_for(fetching, PATIENCE_SECONDS)
+            await own._client.close()
+
+        asyncio.run(fetch())
 
     def test_keep_nothing_of_ended_tasks(self):
         """In this process, with the test as the worker. The last tasks time out before they are settled."""

@@ -9,6 +9,7 @@ import sys
 import unittest
 import uuid
 from collections.abc import Callable
+from unittest import mock
 
 sys.path.append(f"{sys.path[0]}/../../../tests")
 
@@ -21,8 +22,8 @@ from kombu import Exchange, Queue, binding
 from kombu.exceptions import OperationalError
 
 import fila.celery
-from fila._celery import topic
-from fila.v1 import admin_pb2
+from fila._celery import replies, topic
+from fila.v1 import admin_pb2, queue_pb2
 
 CLUSTER = Cluster((1,))
 URL = f"fila://{CLUSTER.servers}"
@@ -276,6 +277,32 @@ class Messages(Case):
         buffer.put("in time", expiration=3600)
         wait_until("one has expired", lambda: self.stats("q").dead)
         self.assertEqual(buffer.get(timeout=PATIENCE_SECONDS).payload, "in time")
+
+    def test_can_expire_before_their_eta(self) -> None:
+        self.connection().SimpleBuffer("q").put("", expiration=3600, headers={"eta": "2999-01-01T00:00:00+00:00"})
+        self.assertEqual(self.stats("q").ready, 1)
+
+    def test_that_are_requeued_get_no_backoff(self) -> None:
+        CLUSTER.fila("queue", "create", f"{self.prefix}q", "--max-attempts", "99")
+        queue = self.connection(count_requeues=True).SimpleQueue("q")
+        queue.put("")
+        for _ in range(8):
+            queue.get_nowait().requeue()
+
+    def test_stay_purged_if_kombu_repeats_their_publish(self) -> None:
+        def lose_first_answer(client: fila.Client, request: queue_pb2.EnqueueRequest, seconds: float | None) -> None:
+            enqueue(client, request, seconds)
+            if request.queue == f"{self.prefix}q":  # other tests run meanwhile
+                tries.append(request)
+                if len(tries) == 1:
+                    client.call(admin_pb2.PurgeQueueRequest(queue=request.queue))
+                    raise fila.Unavailable("the answer was lost")
+
+        tries: list[queue_pb2.EnqueueRequest] = []
+        enqueue, producer = replies.enqueue, self.connection().Producer()
+        with mock.patch.object(replies, "enqueue", lose_first_answer):
+            producer.publish("", routing_key="q", retry=True, retry_policy={"interval_start": 0})
+        self.assertEqual((len(tries), self.stats("q").ready), (2, 0))
 
     def test_are_what_drain_events_waits_for(self) -> None:
         """The keeper wakes a consumer that has an open message."""

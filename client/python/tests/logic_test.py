@@ -287,7 +287,10 @@ class Calls(unittest.TestCase):
             receipt = self.enqueue()
             ids = [request.task.task_id for _, request in self.cluster.asked]
             self.assertEqual(ids, [receipt.task_id] * 2, code)
+            first, second = (request.task.request_id for _, request in self.cluster.asked)
+            self.assertTrue(first and first == second, code)
         for request, field in ((queue_pb2.DequeueRequest(), "request_id"), (schedule_pb2.RunScheduleRequest(), "task_id"),
+                               (schedule_pb2.RunScheduleRequest(), "request_id"),
                                (admin_pb2.RerunTaskRequest(), "new_task_id")):
             self.assertTrue(getattr(_calls._identified(request), field))
             self.assertFalse(getattr(request, field), "the caller can use it again, for another call")
@@ -435,8 +438,11 @@ class Results(unittest.TestCase):
     def test_say_why_they_are_missing(self):
         with self.assertLogs("fila", "WARNING"):
             result = self.wait({"end": queue_pb2.TASK_END_DONE, "result_problem": "too large"})
+            cut = self.wait({"end": queue_pb2.TASK_END_DONE, "result": b"12", "result_problem": "too large"})
         self.assertEqual(result.problem, "too large")
-        self.assertRaisesRegex(ValueError, "too large", result.json)
+        for each in result, cut:
+            for read in each.json, lambda: each.text, lambda: each.payload:
+                self.assertRaisesRegex(fila.ResultLost, "too large", read)
 
     def test_are_polled_once_too_many_calls_wait(self):
         cluster, calls = Cluster(), _calls.Calls(NODES, timeout=30.0)
@@ -610,7 +616,7 @@ class Workers(unittest.TestCase):
 
     def test_return_failed_tasks_with_the_reason_and_the_backoff(self):
         request = workers.after_failure(self.task, KeyError("é" * 2000))
-        self.assertEqual((request.backoff, request.HasField("delay"), request.not_begun), (True, False, False))
+        self.assertEqual((request.HasField("delay"), request.not_begun), (False, False))
         self.assertLessEqual(len(request.reason.encode()), 1024)
         for attempt, least in (1, 0.1), (2, 0.2), (5, 1.6), (13, 409.6), (14, 420), (999, 420):
             delays = sorted(workers.retry_delay(attempt) / least for _ in range(500))
@@ -619,7 +625,7 @@ class Workers(unittest.TestCase):
         self.assertEqual((request.delay.seconds, request.reason), (60, "busy"))
         for past in (-0.5, timedelta(seconds=-1)):
             request = workers.after_failure(self.task, fila.Retry("the limit has just ended", delay=past))
-            self.assertEqual(request.delay.ToMilliseconds(), 0)
+            self.assertEqual((request.HasField("delay"), request.delay.ToMilliseconds()), (True, 0))
 
     def test_reject_tasks_that_can_never_succeed(self):
         request = workers.after_failure(self.task, fila.Reject("no address"))

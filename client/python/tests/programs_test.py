@@ -85,10 +85,10 @@ class Programs(unittest.TestCase):
         self.assertEqual(log.count("two handlers"), 1, log)
 
     def test_learn_why_a_task_that_holds_the_gil_runs_again(self):
-        self.assertRegex(self.run_program("holds_the_gil"), r"will run again.*GIL.*longer lease")
+        self.assertRegex(self.run_program("holds_the_gil"), r"can get their tasks.*GIL.*longer lease")
 
     def test_go_on_beside_handlers_that_ignore_a_cancel(self):
-        self.assertEqual(self.run_program("stubborn_handlers").count("goes on in vain"), 2)
+        self.assertEqual(self.run_program("stubborn_handlers").count("goes on without its lease"), 2)
 
     def test_give_back_their_reserve_when_tasks_turn_slow(self):
         self.run_program("fast_then_slow")

@@ -76,7 +76,7 @@ class Keeper:
             await self._stop(ABANDON if self._broker.count_requeues else link.REQUEUE, math.inf)
 
     async def _stop(self, verdict: str, tidy_up_seconds: float, ack_seconds: float = 0.0) -> None:
-        """Beyond `tidy_up_seconds`, it waits only for the verdicts of begun tasks that it has not lost."""
+        """Beyond `tidy_up_seconds`, it waits only for acks, and for the verdicts of begun tasks that it still has."""
         began, timeout = now(), self._broker.settings.timeout
         self._window.shed(lambda _: True)
         for queue in list(self._fetchers):
@@ -89,7 +89,8 @@ class Keeper:
         patience = {link.ACK: max(timeout, ack_seconds), link.REJECT: timeout, link.REQUEUE: timeout}
         until = began + min(timeout, tidy_up_seconds)
         while not returning.done():
-            owed = max((patience.get(lease.verdict, 0.0) for lease in self._leases.held if not lease.lost), default=0.0)
+            owed = max((patience.get(lease.verdict, 0.0) for lease in self._leases.held
+                        if not lease.lost or lease.verdict == link.ACK), default=0.0)
             until = max(until, min(began + owed, now() + tidy_up_seconds))
             if now() >= until:
                 break
@@ -237,17 +238,22 @@ class Keeper:
     async def _insist(self, request: queue_pb2.DequeueRequest) -> Any:
         while True:
             try:
-                return await self._client.call(request)
+                return await self._dequeue(request)
             except Error as error:
                 if not error.temporary:
                     raise
                 log.warning("no tasks from queue %s, trying again: %s", request.queue, error)
                 await asyncio.sleep(RETRY_SECONDS)
 
+    async def _dequeue(self, request: queue_pb2.DequeueRequest) -> Any:
+        steps = self._client._calls.timed_call(request, is_held=lambda: self._leases.is_late(request.queue))
+        response, _ = await self._client._carry_out(steps)
+        return response
+
     async def _take_and_return(self, request: queue_pb2.DequeueRequest) -> bool:
         request.ClearField("wait")
         with contextlib.suppress(Error):
-            tasks = (await self._client.call(request)).tasks
+            tasks = (await self._dequeue(request)).tasks
             self._window.give_back(self._leases.hold(Lease.of(task, self._broker, now())) for task in tasks)
             return bool(tasks)
         return False

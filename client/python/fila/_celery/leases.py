@@ -49,6 +49,7 @@ class Lease:
     delay: float = 0.0  # of a snooze
     is_gated: bool = False  # Celery has made a request of it, so the gate decides when it begins
     is_admitted: bool = False  # see Parking
+    ends_at: float = math.inf  # at the earliest, by now()
 
     @staticmethod
     def of(task: queue_pb2.LeasedTask, broker: Broker, asked_at: float) -> Lease:
@@ -56,7 +57,7 @@ class Lease:
         limit = task.time_limit.ToMicroseconds() / 1e6 if task.HasField("time_limit") else math.inf
         return Lease(task.queue, task.task_id, task.lease_token, task.attempt, asked_at + first, seconds, limit,
                      _policy.patience(task), task.last_attempt, (-task.priority, task.enqueue_time.ToMicroseconds()),
-                     no_reserve=task.no_reserve, standing=Standing.of(task))
+                     no_reserve=task.no_reserve, standing=Standing.of(task), ends_at=asked_at + seconds)
 
     @property
     def tag(self) -> str:
@@ -114,6 +115,11 @@ class Leases:
         while self._returning[queue]:
             self._confirmed.clear()
             await self._confirmed.wait()
+
+    def is_late(self, queue: str) -> bool:
+        """Whether an ack is on its way although its lease may be over. It counts only if no dequeue overtakes it."""
+        moment = now()
+        return any(lease.verdict == ACK and lease.queue == queue and lease.ends_at <= moment for lease in self.held)
 
     def return_after(self, queue: str, fetcher: "asyncio.Task[None]") -> None:
         """Until its cancelled dequeue has ended, that could lease a task again as soon as it is returned."""
@@ -186,6 +192,7 @@ class Leases:
             return log.warning("%d leases of queue %s were not extended: %s", len(batch), batch[0].queue, error)
         for lease, result in zip(batch, response.results):
             lease.extend_at = began + seconds / 3
+            lease.ends_at = began + seconds if result.status == queue_pb2.ACK_STATUS_OK else began
             if result.status != queue_pb2.ACK_STATUS_OK and not lease.verdict:  # or its own verdict may have ended it
                 _lose(lease)
 
@@ -194,7 +201,7 @@ def _lose(lease: Lease) -> None:
     if lease.ticket:
         lease.ticket.cancel()
     if not lease.lost:
-        log.warning("the lease of task %s in queue %s has ended; unless it was cancelled, the task is delivered again",
+        log.warning("the lease of task %s in queue %s has ended; unless it was cancelled, another worker may get it",
                     lease.task_id, lease.queue)
     lease.lost = True
 
@@ -223,5 +230,5 @@ def settlement(batch: List[Lease]) -> Any:
         return queue_pb2.NackRequest(queue=first.queue, leases=leases, reason=first.reason,
                                      reject=first.verdict == REJECT, snooze=first.verdict == SNOOZE,
                                      stack_trace=first.stack_trace,
-                                     delay=duration(first.delay) if first.delay else None)
+                                     delay=None if first.verdict == REJECT else duration(first.delay))
     return queue_pb2.NackRequest(queue=first.queue, leases=leases, not_begun=True)

@@ -13,6 +13,7 @@ from kombu.utils import json
 
 from fila._arguments import SECONDS_MAX
 from fila._celery import notices
+from fila._ids import FIRST_REQUEST
 from fila.tasks import duration
 from fila.v1 import queue_pb2
 
@@ -29,6 +30,7 @@ def to_request(message: Raw, queue: str, priority: int) -> queue_pb2.EnqueueRequ
     request = queue_pb2.EnqueueRequest(queue=queue)
     task = request.task
     task.task_id, task.priority, task.payload = properties[TASK_ID], priority, to_payload(message)
+    task.request_id = FIRST_REQUEST  # each publish has a new task id, and kombu's retries keep both
     for name in "task", "id":  # for the filters of `fila task`
         if name in headers:
             task.headers[name] = str(headers[name])[:LABEL_CHARACTERS_MAX]
@@ -36,6 +38,8 @@ def to_request(message: Raw, queue: str, priority: int) -> queue_pb2.EnqueueRequ
         task.delay.CopyFrom(duration(_seconds_until(headers["eta"])))
     if properties.get("expiration") is not None and "task" not in headers:
         task.ttl.CopyFrom(duration(min(max(float(properties["expiration"]) / 1000, TTL_SECONDS_LEAST), SECONDS_MAX)))
+        if task.ttl.ToMicroseconds() <= task.delay.ToMicroseconds():
+            task.ClearField("delay")  # a node would refuse it, and other brokers leave the eta to the consumer too
     return request
 
 

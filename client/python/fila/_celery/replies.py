@@ -147,6 +147,7 @@ def _send(client: Client, plain: queue_pb2.EnqueueRequest, reply: _Reply, second
         request.task.ttl.CopyFrom(duration(min(max(float(reply.expires), TTL_SECONDS_LEAST), SECONDS_MAX)))
     if reply.result_of:
         request.task.task_id = _id_of_result(reply.result_of)
+        request.task.request_id = plain.task.task_id  # the same in kombu's retries
         request.task.headers["publish"] = plain.task.task_id  # so an equal result of another run is no duplicate
         with contextlib.suppress(errors.Conflict):
             calls.call(client, request, seconds)
