@@ -75,7 +75,7 @@ func (c *Client) aroundEach(ctx context.Context, tasks []QueueTask, send func(co
 		}
 		return c.aroundEnqueue(ctx, call, func(ctx context.Context, own []Task) error {
 			for i, position := range positions[call.Queue] {
-				a.messages[position] = own[i].message()
+				a.put(position, own[i])
 			}
 			return from(ctx, queues[1:])
 		})

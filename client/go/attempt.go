@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"sync/atomic"
 	"time"
 
 	"fila.example/fila/filapb"
+	"google.golang.org/protobuf/types/known/durationpb"
 )
 
 const overtimeMax = 5 * time.Second // a handler that runs this long after its context has ended is worth a warning
@@ -24,6 +26,35 @@ type outcome struct {
 	followUps []*filapb.EnqueueRequest
 	failure   *filapb.NackRequest // nil after a success
 	told      error               // why its context had ended by then; nil if it had not
+}
+
+// watchedContext notes whether a handler uses it in any way that shows its end. One that never does can't have returned
+// early, so its success counts even after its lease.
+type watchedContext struct {
+	context.Context
+	used *atomic.Bool
+}
+
+func (c watchedContext) Done() <-chan struct{} {
+	c.used.Store(true)
+	return c.Context.Done()
+}
+
+func (c watchedContext) Err() error {
+	err := c.Context.Err()
+	if err != nil {
+		c.used.Store(true)
+	}
+	return err
+}
+
+// Value is how context.Cause finds the context that has ended.
+func (c watchedContext) Value(key any) any {
+	value := c.Context.Value(key)
+	if found, ok := value.(context.Context); ok && found.Err() != nil {
+		c.used.Store(true)
+	}
+	return value
 }
 
 // handle runs the handler for a task, keeps its lease meanwhile, and settles the task. The task holds a place.
@@ -46,6 +77,9 @@ func (r *run) handle(leased *filapb.LeasedTask, term leaseTerm) {
 	ended := make(chan outcome, 1)
 	go r.call(ctx, task, ended)
 	got := r.await(ctx, task, ended)
+	if got.failure == nil {
+		defer r.holdDequeues(ctx)()
+	}
 	r.places.add(usage{running: -1})
 	r.unsettled <- struct{}{}
 	defer func() { <-r.unsettled }()
@@ -55,10 +89,10 @@ func (r *run) handle(leased *filapb.LeasedTask, term leaseTerm) {
 		r.places.add(usage{held: -1}) // the next handler can start while this task is settled
 	}
 	switch {
-	case got.told == ErrStopped: // even without an error, the handler may have left its work unfinished
-		r.nack(ctx, task, &filapb.NackRequest{Reason: "the worker was stopped"})
 	case got.failure == nil:
 		r.succeed(ctx, task, got.result, got.followUps)
+	case got.told == ErrStopped:
+		r.nack(ctx, task, &filapb.NackRequest{Reason: "the worker was stopped", Delay: durationpb.New(0)})
 	case got.told == ErrTimedOut: // the cluster records it
 		r.logger.Warn("fila: a task timed out", "task", task.TaskId, "attempt", task.Attempt, "limit", task.TimeLimit.AsDuration())
 	default:
@@ -70,6 +104,7 @@ func (r *run) handle(leased *filapb.LeasedTask, term leaseTerm) {
 // end that goroutine, or never return.
 func (r *run) call(ctx context.Context, task attempt, ended chan<- outcome) {
 	var got outcome
+	var mayKnow atomic.Bool // that its attempt is over
 	returned := false
 	defer func() {
 		if reason := recover(); reason != nil {
@@ -81,6 +116,10 @@ func (r *run) call(ctx context.Context, task attempt, ended chan<- outcome) {
 			got.failure.StackTrace = crashTrace(got.failure.Reason)
 		}
 		got.told = context.Cause(ctx)
+		// It may have left its work unfinished. After a time limit, the cluster itself refuses the ack.
+		if got.failure == nil && got.told != nil && got.told != ErrTimedOut && mayKnow.Load() {
+			got.failure = nackFor(got.told)
+		}
 		ended <- got
 	}()
 	d := &Delivery{
@@ -88,9 +127,9 @@ func (r *run) call(ctx context.Context, task attempt, ended chan<- outcome) {
 		EnqueuedAt: task.EnqueueTime.AsTime(), Set: task.Set, reports: task.reports, followUps: &followUpList{},
 		Traceparent: task.Traceparent, Tracestate: task.Tracestate, Deferred: task.Deferred, Snoozes: int(task.Snoozes),
 		Group: task.Group, Priority: int(task.GetPriority()), LastAttempt: task.LastAttempt,
-		Checkpoint: task.Checkpoint, Stopping: r.stop.Done(), save: r.saver(ctx, task.LeasedTask),
+		Checkpoint: task.Checkpoint, Stopping: r.stop.Done(), save: r.saver(ctx, task.LeasedTask, &mayKnow),
 	}
-	result, followUps, err := r.runHandler(ctx, d)
+	result, followUps, err := r.runHandler(ctx, d, &mayKnow)
 	if err == nil {
 		got.result, got.followUps = result, followUps
 	} else if err == ctx.Err() { // "context canceled" would explain nothing

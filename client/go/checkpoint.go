@@ -29,8 +29,9 @@ func (d *Delivery) SaveCheckpoint(ctx context.Context, checkpoint []byte) error 
 	return nil
 }
 
-// saver returns Delivery.save for a task. The context `lease` ends with its attempt.
-func (r *run) saver(lease context.Context, task *filapb.LeasedTask) func(context.Context, []byte) error {
+// saver returns Delivery.save for a task. The context `lease` ends with its attempt. It sets refused if it tells the
+// handler that.
+func (r *run) saver(lease context.Context, task *filapb.LeasedTask, refused *atomic.Bool) func(context.Context, []byte) error {
 	var number atomic.Uint64
 	return func(ctx context.Context, checkpoint []byte) error {
 		request := r.extension(task.LeaseDuration.AsDuration(), leaseOf(task))
@@ -45,6 +46,7 @@ func (r *run) saver(lease context.Context, task *filapb.LeasedTask) func(context
 		case err != nil:
 			return err
 		case response.Results[0].Status != filapb.AckStatus_ACK_STATUS_OK:
+			refused.Store(true)
 			return ErrLeaseLost
 		}
 		return nil

@@ -47,6 +47,12 @@ type tryFor struct {
 	time.Duration
 }
 
+// heldBy is a call option whose function runs before each attempt, once there is a node to call. It can block until ctx ends.
+type heldBy struct {
+	grpc.EmptyCallOption
+	wait func(ctx context.Context)
+}
+
 // Invoke implements grpc.ClientConnInterface. It returns an *Error.
 func (c *conn) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
 	request = withIDs(request)
@@ -102,6 +108,11 @@ func (c *conn) attempt(ctx context.Context, lane lane, wait time.Duration, size 
 	}
 	var reached peer.Peer
 	node := c.cluster.choose(ctx)
+	for _, option := range options {
+		if option, ok := option.(heldBy); ok {
+			option.wait(ctx)
+		}
+	}
 	version := node.security.version()
 	link, release, err := node.link(lane, size)
 	if err == nil {
@@ -184,14 +195,36 @@ func sizeOf(request any) int {
 // caller's request stays as it is, for other calls, also if an attempt has to fill in the voters that it has seen.
 func withIDs(request any) any {
 	message, ok := request.(proto.Message)
-	if !ok || len(missingIDs(message)) == 0 && missingSeenIndex(message) == nil {
+	if !ok || len(missingIDs(message)) == 0 && len(withoutRequestID(message)) == 0 && missingSeenIndex(message) == nil {
 		return request
 	}
 	message = proto.Clone(message)
 	for _, id := range missingIDs(message) {
 		*id = newID()
 	}
+	if tasks := withoutRequestID(message); len(tasks) > 0 {
+		id := newID() // one for all, because a task id can come twice
+		for _, task := range tasks {
+			task.RequestId = id
+		}
+	}
 	return message
+}
+
+func withoutRequestID(request proto.Message) (tasks []*filapb.NewTask) {
+	switch request := request.(type) {
+	case *filapb.EnqueueRequest:
+		if request.Task != nil && request.Task.RequestId == "" {
+			tasks = append(tasks, request.Task)
+		}
+	case *filapb.EnqueueBatchRequest:
+		for _, task := range request.Tasks {
+			if task.RequestId == "" {
+				tasks = append(tasks, task)
+			}
+		}
+	}
+	return tasks
 }
 
 func missingIDs(request proto.Message) []*string {
@@ -214,7 +247,7 @@ func missingIDs(request proto.Message) []*string {
 	case *filapb.RerunTaskRequest:
 		ids = append(ids, &request.NewTaskId)
 	case *filapb.RunScheduleRequest:
-		ids = append(ids, &request.TaskId)
+		ids = append(ids, &request.TaskId, &request.RequestId)
 	}
 	return slices.DeleteFunc(ids, func(id *string) bool { return *id != "" })
 }

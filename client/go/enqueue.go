@@ -29,8 +29,9 @@ const (
 
 // Task is a task to add. docs/reference/limits.md has the limits of all fields.
 type Task struct {
-	// Unique in the queue. Adding the same task again has no effect, until 10 minutes after it has finished. Default: a
-	// new UUID that sorts by time. Choose it yourself if you may have to repeat a failed Enqueue.
+	// Unique in the queue. Adding the same task again has no effect, until 10 minutes after it is done. But it brings
+	// back a cancelled task or a dead letter. Default: a new UUID that sorts by time. Choose it yourself if you may have
+	// to repeat a failed Enqueue.
 	ID      string
 	Payload []byte
 	Headers map[string]string
@@ -40,7 +41,8 @@ type Task struct {
 	At    time.Time
 	// 0-9. Higher priorities are delivered first.
 	Priority int
-	// If the task was not delivered within this time, delay included, it becomes a dead letter. Default: that of the queue.
+	// If the task was not delivered within this time, delay included, it becomes a dead letter. It must be longer than
+	// the delay. Default: that of the queue, which counts from when the task is due.
 	TTL time.Duration
 	// For example "customer-17". The groups of a queue take turns.
 	Group string
@@ -91,8 +93,8 @@ type Receipt struct {
 	Index uint64
 	// How many nodes had the task on disk when they answered.
 	ReplicasSynced int
-	// For a duplicate: what has become of the first task. Nothing was queued, even if that task will never run. Empty for
-	// other tasks.
+	// For a duplicate: what has become of the first task. It is dead or cancelled only if it was replaced, or ended while
+	// this call was being retried. Empty for other tasks.
 	FirstState State
 }
 
@@ -142,9 +144,12 @@ func receiptOf(message *filapb.Receipt, madeID string) Receipt {
 // goroutines are much faster than one.
 func (c *Client) Enqueue(ctx context.Context, queue string, task Task) (Receipt, error) {
 	var response *filapb.EnqueueResponse
+	var request requestID
 	madeID := task.identify()
 	err := c.aroundEnqueue(ctx, Enqueue{Queue: queue, Tasks: []Task{task}}, func(ctx context.Context, tasks []Task) (err error) {
-		response, err = c.api.Enqueue(ctx, &filapb.EnqueueRequest{Queue: queue, Task: tasks[0].message()})
+		message := tasks[0].message()
+		message.RequestId = request.of(tasks[0], madeID)
+		response, err = c.api.Enqueue(ctx, &filapb.EnqueueRequest{Queue: queue, Task: message})
 		return err
 	})
 	if err != nil {
@@ -195,7 +200,8 @@ func (c *Client) EnqueueBatch(ctx context.Context, queue string, tasks []Task) (
 
 func (b *batch) addAll(ctx context.Context, queue string, tasks []Task) ([]Receipt, error) {
 	for i, task := range tasks {
-		b.queues[i], b.messages[i] = queue, task.message()
+		b.queues[i] = queue
+		b.put(i, task)
 	}
 	for waiting := b.positions(); len(waiting) > 0; {
 		call := b.call(waiting)
@@ -213,6 +219,7 @@ type batch struct {
 	client   *Client
 	queues   []string
 	madeIDs  []string
+	id       requestID
 	messages []*filapb.NewTask
 	receipts []Receipt
 	errors   []error
@@ -224,6 +231,11 @@ func newBatch(client *Client, tasks int) batch {
 		client: client, queues: make([]string, tasks), madeIDs: make([]string, tasks), messages: make([]*filapb.NewTask, tasks),
 		receipts: make([]Receipt, tasks), errors: make([]error, tasks),
 	}
+}
+
+func (b *batch) put(position int, task Task) {
+	b.messages[position] = task.message()
+	b.messages[position].RequestId = b.id.of(task, b.madeIDs[position])
 }
 
 // positions returns those of all tasks.

@@ -17,6 +17,7 @@ type Reason string
 
 const (
 	ErrDiskLow          Reason = "DISK_LOW"
+	ErrExpiresBeforeDue Reason = "EXPIRES_BEFORE_DUE" // a task's TTL is not longer than its delay
 	ErrNoLeader         Reason = "NO_LEADER"
 	ErrOverloaded       Reason = "OVERLOADED"
 	ErrPermissionDenied Reason = "PERMISSION_DENIED"
@@ -29,6 +30,7 @@ const (
 	ErrSetNotFound      Reason = "SET_NOT_FOUND"
 	ErrSetNotOpen       Reason = "SET_NOT_OPEN"     // a task names a set that does not exist or has finished
 	ErrTaskIDConflict   Reason = "TASK_ID_CONFLICT" // another task has this id
+	ErrTaskIDEnded      Reason = "TASK_ID_ENDED"    // a cancelled task or a dead letter has this id, and the call has no request id
 	ErrTaskNotFound     Reason = "TASK_NOT_FOUND"
 	ErrUnauthenticated  Reason = "UNAUTHENTICATED"
 	ErrUpgradeNeeded    Reason = "UPGRADE_NEEDED" // a node is too old for a feature that the call uses

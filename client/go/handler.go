@@ -24,6 +24,9 @@ import (
 // The context ends when the lease is lost or the time limit is over, because then another worker may have the task:
 // context.Cause returns ErrLeaseLost or ErrTimedOut. Return then; until you do, the handler counts against Concurrency. When
 // the worker is stopped, the context ends only after Worker.Grace, with ErrStopped.
+//
+// A success after that still counts, until the task is leased again or has timed out. But a handler that has watched its
+// context, or passed it to a function that does, may have returned early. So its task is delivered again.
 type Handler func(ctx context.Context, task *Delivery) ([]byte, error)
 
 // ErrLeaseLost is why the context of a handler has ended. The lease expired while no node could be reached, or somebody
@@ -33,8 +36,8 @@ var ErrLeaseLost = errors.New("fila: the lease of the task was lost")
 // ErrTimedOut is why the context of a handler has ended at the time limit of its task. It wraps ErrLeaseLost.
 var ErrTimedOut = fmt.Errorf("%w: the attempt timed out", ErrLeaseLost)
 
-// ErrStopped is why the context of a handler has ended after Worker.Grace. The task is returned, whatever the handler
-// does next. It wraps ErrLeaseLost.
+// ErrStopped is why the context of a handler has ended after Worker.Grace. The task is returned to its queue. It
+// wraps ErrLeaseLost.
 var ErrStopped = fmt.Errorf("%w: the worker was stopped", ErrLeaseLost)
 
 // RetryAfter returns an error with which a Handler sets the delay before the next attempt, up to 366 days.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"fila.example/fila/filapb"
 )
@@ -64,11 +65,12 @@ func (c *Client) aroundEnqueue(ctx context.Context, call Enqueue, send func(cont
 	return next(ctx)
 }
 
-// runHandler runs the handler inside the hooks, and returns its result and its follow-up tasks.
-func (r *run) runHandler(ctx context.Context, task *Delivery) (result []byte, followUps []*filapb.EnqueueRequest, err error) {
+// runHandler runs the handler inside the hooks, and returns its result and its follow-up tasks. It sets mayKnow as
+// watchedContext does.
+func (r *run) runHandler(ctx context.Context, task *Delivery, mayKnow *atomic.Bool) (result []byte, followUps []*filapb.EnqueueRequest, err error) {
 	next := func(ctx context.Context) (err error) {
 		task.followUps.take() // a hook may call this twice
-		if result, err = r.Handler(ctx, task); err == nil {
+		if result, err = r.Handler(watchedContext{ctx, mayKnow}, task); err == nil {
 			result = bytes.Clone(result) // the next handler can reuse its buffer before the ack is sent
 			followUps, err = r.Client.followUpsOf(ctx, task)
 		}

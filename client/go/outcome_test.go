@@ -111,7 +111,11 @@ func TestStatusFollowsATaskToItsEnd(t *testing.T) {
 	expect := func(id string, want fila.TaskStatus) {
 		t.Helper()
 		got, err := client.Status(ctx, "mail", id)
-		check(got, err)
+		if want.ResultProblem == "" {
+			check(got, err)
+		} else if !errors.Is(err, fila.ErrResultIncomplete) {
+			t.Errorf("%s: got %v", id, err)
+		}
 		ended := want.State == fila.StateDone || want.State == fila.StateDead || want.State == fila.StateCancelled
 		if got.EnqueuedAt.IsZero() || got.DueAt.IsZero() == (want.State == fila.StateDelayed) || got.EndedAt.IsZero() == ended {
 			t.Errorf("%s has the wrong times: %+v", id, got)

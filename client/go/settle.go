@@ -38,12 +38,8 @@ func nackFor(err error) *filapb.NackRequest {
 	reason := reasonOf(err)
 	request := &filapb.NackRequest{Reason: reason, StackTrace: errorTrace(err, reason), Reject: errors.As(err, new(*RejectError))}
 	var chosen *RetryAfterError
-	switch {
-	case request.Reject:
-	case errors.As(err, &chosen):
+	if !request.Reject && errors.As(err, &chosen) { // without a delay, the queue's backoff applies
 		request.Delay = durationpb.New(possibleDelay(chosen.Delay))
-	default:
-		request.Backoff = true
 	}
 	return request
 }
@@ -73,6 +69,27 @@ func (r *run) succeed(ctx context.Context, task attempt, result []byte, followUp
 	default:
 		r.nack(ctx, task, nackFor(RetryAfter(max(retryDelay(int(task.Attempt)), lengthen(refusedDelayMin)), err)))
 	}
+}
+
+// holdDequeues keeps the worker from asking for tasks between the end of a lease and the call of release. An ack counts
+// after its lease, but only until the task is leased again.
+func (r *run) holdDequeues(lease context.Context) (release func()) {
+	hold, stop := func() { r.late.add(usage{tasks: 1}) }, func() bool { return false }
+	if lease.Err() != nil {
+		hold()
+	} else {
+		stop = context.AfterFunc(lease, hold)
+	}
+	return func() {
+		if !stop() {
+			r.late.add(usage{tasks: -1})
+		}
+	}
+}
+
+// behindLateAcks is the option for dequeues that holdDequeues needs.
+func (r *run) behindLateAcks() heldBy {
+	return heldBy{wait: func(ctx context.Context) { r.late.await(ctx, func(now usage) bool { return now.tasks <= 0 }) }}
 }
 
 // finish acknowledges a task that is done, and adds the tasks that follow it.
@@ -115,10 +132,10 @@ func (r *run) nack(ctx context.Context, task attempt, request *filapb.NackReques
 		r.checkLease(task, response.Results[0].Status)
 		if request.Snooze {
 			logger.Debug("fila: a task was snoozed", "delay", request.Delay.AsDuration())
-		} else if request.Backoff {
-			logger.Warn("fila: a task failed")
-		} else if !request.NotBegun {
+		} else if request.Delay != nil {
 			logger.Warn("fila: a task failed", "delay", request.Delay.AsDuration())
+		} else if !request.NotBegun {
+			logger.Warn("fila: a task failed")
 		}
 	}
 }

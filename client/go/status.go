@@ -42,6 +42,7 @@ var taskStates = map[filapb.TaskState]State{
 
 // Status returns a task's state and result without waiting. It needs the permission `status`. A finished task is found for
 // 10 minutes, or for as long as its queue keeps it. Otherwise the error is ErrTaskNotFound or ErrQueueNotFound.
+// With ErrResultIncomplete, it returns the status too.
 func (c *Client) Status(ctx context.Context, queue, taskID string) (TaskStatus, error) {
 	response, err := c.conn.admin().GetTaskStatus(ctx, &filapb.GetTaskStatusRequest{Queue: queue, TaskId: taskID})
 	if err != nil {
@@ -55,7 +56,7 @@ func (c *Client) Status(ctx context.Context, queue, taskID string) (TaskStatus, 
 	if report := response.Progress; report != nil {
 		task.Progress = &Progress{Done: int(report.Done), Total: int(report.Total), Note: report.Note}
 	}
-	return task, nil
+	return task, incomplete(taskID, response.ResultProblem)
 }
 
 // Cancel cancels a task, so that it is never delivered again. It needs the permission `admin`. It reports true if the task

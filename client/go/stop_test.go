@@ -69,6 +69,37 @@ func TestAfterItsGracePeriodAWorkerReturnsItsTasks(t *testing.T) {
 	}
 }
 
+func TestOnlyAHandlerThatNeverWatchedItsContextSucceedsAfterItsEnd(t *testing.T) {
+	for name, each := range map[string]struct {
+		look func(context.Context)
+		want string
+	}{
+		"never":   {func(ctx context.Context) { ctx.Value(t) }, ""},
+		"Err":     {func(ctx context.Context) { _ = ctx.Err() }, "the worker was stopped"},
+		"Cause":   {func(ctx context.Context) { _ = context.Cause(ctx) }, "the worker was stopped"},
+		"a child": {func(ctx context.Context) { _, cancel := context.WithTimeout(ctx, time.Hour); cancel() }, "the worker was stopped"},
+	} {
+		node, begun := startNode(t), make(chan struct{}, 1)
+		var ended <-chan struct{}
+		spy := fila.Hook{AroundHandler: func(ctx context.Context, _ *fila.Delivery, next func(context.Context) error) error {
+			ended = ctx.Done()
+			return next(ctx)
+		}}
+		client := dial(t, fila.Config{Hooks: []fila.Hook{spy}}, node)
+		enqueue(t, client, 1)
+		stop := start(t, fila.Worker{Client: client, Queue: "mail", Grace: time.Millisecond, Handler: func(ctx context.Context, _ *fila.Delivery) ([]byte, error) {
+			begun <- struct{}{}
+			<-ended
+			each.look(ctx)
+			return nil, nil
+		}})
+		receive(t, begun)
+		if err := stop(); err != nil || node.tasks[0].reason != each.want {
+			t.Errorf("%s: got %v, %+v", name, err, node.tasks[0])
+		}
+	}
+}
+
 func TestAWorkerUsesNoMoreOfItsGracePeriodThanItNeeds(t *testing.T) {
 	node := startNode(t)
 	client := dial(t, fila.Config{}, node)

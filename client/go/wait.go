@@ -39,6 +39,14 @@ func (e *ReplacedError) Unwrap() error { return ErrCancelled }
 // ErrResultIncomplete means that a task is done, but its result is missing or cut, for example because it was too large.
 var ErrResultIncomplete = errors.New("the task is done, but its result is missing or incomplete")
 
+// incomplete returns nil if a result has no problem.
+func incomplete(taskID, problem string) error {
+	if problem == "" {
+		return nil
+	}
+	return fmt.Errorf("fila: task %s: %w: %s", taskID, ErrResultIncomplete, problem)
+}
+
 // Wait waits until a task has ended, and returns the result that its worker produced. If the task is not done, the error
 // is ErrDead or ErrCancelled, and its text says why. With ErrResultIncomplete, it returns what was kept of the result. Wait
 // has no time limit but that of ctx. It works until 10 minutes after the task has ended. With the permission status, it
@@ -59,10 +67,7 @@ func (c *Client) Wait(ctx context.Context, queue, taskID string) ([]byte, error)
 		}
 		switch response.End {
 		case filapb.TaskEnd_TASK_END_DONE:
-			if response.ResultProblem != "" {
-				err = fmt.Errorf("fila: task %s: %w: %s", taskID, ErrResultIncomplete, response.ResultProblem)
-			}
-			return response.Result, err
+			return response.Result, incomplete(taskID, response.ResultProblem)
 		case filapb.TaskEnd_TASK_END_DEAD:
 			return nil, fmt.Errorf("fila: task %s: %w: %s", taskID, ErrDead, response.Reason)
 		case filapb.TaskEnd_TASK_END_CANCELLED:

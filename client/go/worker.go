@@ -116,6 +116,7 @@ type run struct {
 	logger      *slog.Logger
 	acker       *acker
 	places      *places
+	late        *places       // its tasks are done and not yet confirmed, although their leases have ended
 	unsettled   chan struct{} // one element per task whose handler has ended
 }
 
@@ -128,7 +129,7 @@ func newRun(w Worker) *run {
 	}
 	return &run{
 		Worker: w, api: w.Client.api, info: info, logger: w.Client.conn.logger.With("queue", cmp.Or(w.Queue, "default")),
-		places: newPlaces(), unsettled: make(chan struct{}, unsettledMax),
+		places: newPlaces(), late: newPlaces(), unsettled: make(chan struct{}, unsettledMax),
 	}
 }
 
@@ -179,10 +180,10 @@ func (r *run) dequeue(tasksMax int) ([]*filapb.LeasedTask, leaseTerm, error) {
 	for r.stop.Err() == nil {
 		request.RequestId = rand.Text() // a repeat with the same id returns the same leases
 		began := time.Now()
-		response, err := r.api.Dequeue(r.stop, request)
+		response, err := r.api.Dequeue(r.stop, request, r.behindLateAcks())
 		unanswered := outcomeUnknown(err)
 		for temporary(err) && r.stop.Err() == nil {
-			response, err = r.api.Dequeue(r.stop, request)
+			response, err = r.api.Dequeue(r.stop, request, r.behindLateAcks())
 			unanswered = unanswered || outcomeUnknown(err)
 		}
 		if err != nil {
@@ -251,7 +252,7 @@ func (r *run) giveBackUnanswered(request *filapb.DequeueRequest) {
 	ctx, cancel := context.WithTimeout(r.givenUp, settleTimeout)
 	defer cancel()
 	request.Wait, request.MaxTasks = nil, 1
-	response, err := r.api.Dequeue(ctx, request)
+	response, err := r.api.Dequeue(ctx, request, r.behindLateAcks())
 	if err != nil {
 		r.logger.Warn("fila: some tasks may stay leased until their leases expire", "error", err)
 		return
