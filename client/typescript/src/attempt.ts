@@ -58,6 +58,7 @@ export class Attempt implements ResumableTask {
   #reportedAt = -Infinity;
   #reporter?: Timer;
   #isOver = false;
+  #hasGivenSignal = false;
 
   constructor(leased: Leased, around: Surroundings) {
     [this.#leased, this.#around] = [leased, around];
@@ -83,7 +84,13 @@ export class Attempt implements ResumableTask {
   }
 
   get signal(): AbortSignal {
+    this.#hasGivenSignal = true;
     return (this.#controller ??= new AbortController()).signal;
+  }
+
+  /** Whether the handler can have noticed the end of its attempt. Then it may have returned with its work unfinished. */
+  get mayKnowItsEnd(): boolean {
+    return this.#hasGivenSignal || Boolean(this.#checkpoints?.wasRefused);
   }
 
   get stopping(): boolean {
@@ -103,7 +110,8 @@ export class Attempt implements ResumableTask {
   readonly saveCheckpoint = (value: unknown): Promise<void> => {
     const text = encodeCheckpoint(value);
     this.checkpoint = checkpointOf({checkpoint_text: text});
-    return (this.#checkpoints ??= new Checkpoints(this.#around.calls, this.queue, this.#leased, this.signal)).save(text);
+    const {signal} = this.#controller ??= new AbortController();
+    return (this.#checkpoints ??= new Checkpoints(this.#around.calls, this.queue, this.#leased, signal)).save(text);
   };
 
   readonly progress = (done: number | bigint, total: number | bigint = 0, note = ""): void => {
@@ -168,7 +176,7 @@ export class Attempt implements ResumableTask {
     }
     const result = this.takeResult(value), problem = result.result_problem;
     if (problem) this.#around.logger.warn(`fila: task ${this.id} is done without its result: ${problem}`);
-    return {kind: "done", token: this.#leased.lease_token, progress: this.#report, result, next};
+    return {kind: "done", id: this.id, token: this.#leased.lease_token, progress: this.#report, result, next};
   }
 
   failed(thrown: unknown): Outcome {
@@ -212,7 +220,7 @@ export class Attempt implements ResumableTask {
   }
 
   /** The queue's backoff applies if the program names no delay, or a wrong one, such as NaN from a missing header. */
-  private delayOf(choose: () => unknown): Pick<Nack, "delay" | "backoff"> {
+  private delayOf(choose: () => unknown): Pick<Nack, "delay"> {
     let delay: unknown;
     try {
       delay = choose();
@@ -220,7 +228,7 @@ export class Attempt implements ResumableTask {
       this.#around.logger.warn(`fila: the worker's backoff has failed: ${summaryOf(error)}`);
     }
     if (typeof delay === "number" && !Number.isNaN(delay)) return {delay: durationOf("delay", Math.max(0, Math.min(delay, DELAY_MOST)))};
-    return {backoff: true};
+    return {};
   }
 }
 

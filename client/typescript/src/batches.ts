@@ -7,7 +7,7 @@
 import {Calls, final, timeForRepeats} from "./calls.js";
 import {wordIn} from "./encoding.js";
 import {Code, errorOf, FilaError, invalid, Status, unavailable} from "./errors.js";
-import {newId} from "./ids.js";
+import {FIRST_REQUEST, newId} from "./ids.js";
 import {Message, messageOf, NewTask, Receipt, State} from "./tasks.js";
 import {after, cancel, deadline, jitter, nextTurn, now} from "./timers.js";
 
@@ -54,10 +54,10 @@ export class Batches {
   }
 
   async addMany(tasks: readonly NewTask[]): Promise<Outcome[]> {
-    const queues = new Map<string, Entry[]>();
+    const queues = new Map<string, Entry[]>(), requestId = newId();
     const entries = tasks.map((task) => {
       try {
-        const entry = entryOf(task);
+        const entry = entryOf(task, requestId);
         if (!queues.get(task.queue)?.push(entry)) queues.set(task.queue, [entry]);
         return entry;
       } catch (error) {
@@ -72,7 +72,8 @@ export class Batches {
   async addAtomically(tasks: readonly NewTask[]): Promise<Receipt[]> {
     if (tasks.length === 0) return [];
     if (tasks.length > BATCH_TASKS) throw invalid(`an atomic batch can have ${BATCH_TASKS} tasks, not ${tasks.length}`);
-    const queue = tasks.every((task) => task.queue === tasks[0].queue) ? tasks[0].queue : "-", entries = tasks.map(entryOf);
+    const queue = tasks.every((task) => task.queue === tasks[0].queue) ? tasks[0].queue : "-";
+    const requestId = newId(), entries = tasks.map((task) => entryOf(task, requestId));
     const messages = entries.map(({message}, at) => ({...message, queue: queue === "-" ? tasks[at].queue : undefined}));
     const {results} = await this.calls.call<{results: Result[]}>("POST", `queues/${queue}/tasks:batch`, {tasks: messages, atomic: true});
     const outcomes = entries.map((entry, at) => outcomeOf(tasks[at].queue, entry, results[at]));
@@ -225,9 +226,11 @@ function batchSize(entryAt: (at: number) => Entry | undefined): number {
   return count;
 }
 
-function entryOf(task: NewTask): Entry {
+/** The tasks of one call share their request id, because a task id can come twice. */
+function entryOf(task: NewTask, requestId?: string): Entry {
   const message = messageOf(task), hasNewId = !message.task_id;
   if (hasNewId) message.task_id = newId();
+  message.request_id = hasNewId ? FIRST_REQUEST : requestId ?? newId();
   let characters = TASK_CHARACTERS;
   for (const value of Object.values(message)) if (value) characters += (typeof value === "string" ? value : JSON.stringify(value)).length;
   return {message, hasNewId, characters, outcome: undefined};

@@ -31,6 +31,8 @@ export interface CallOptions {
   isPoll?: boolean;
   /** Called after a try that may have taken effect. */
   onDoubt?: () => void;
+  /** Each try waits for this, once there is a node to call. */
+  hold?: () => Promise<void>;
   /** Called before each try, and returns its request. */
   onTry?: () => object;
   /** Called after each try that has failed. */
@@ -92,6 +94,7 @@ export class Calls {
           return await this.inTurn(turns, until(), options, async (queuedFor) => {
             if (options.isPoll && this.cluster.isReachable) began += queuedFor;
             const node = await this.cluster.choose(until(), signal);
+            if (options.hold) await options.hold();
             signal?.throwIfAborted();
             if (options.onTry) body = this.bodyFor(options.onTry());
             const transfer = (body?.length ?? 0) / SLOWEST_BYTES_PER_MILLISECOND;

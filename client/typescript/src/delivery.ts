@@ -38,7 +38,10 @@ export interface Task<Data = unknown> {
   /** The producer's W3C trace context. Next tasks without their own get it. */
   readonly traceparent: string;
   readonly tracestate: string;
-  /** Aborts at the time limit, after a cancel or a lost lease, and at the end of a stopping worker's grace period. */
+  /**
+   * Aborts at the time limit, after a cancel or a lost lease, and at the end of a stopping worker's grace period. A handler
+   * that uses it may then return early, so what it returns after that does not count.
+   */
   readonly signal: AbortSignal;
   /** Reports how far the handler is. Call it as often as you like: the cluster gets about one report a second. */
   progress(done: number | bigint, total?: number | bigint, note?: string): void;
@@ -51,9 +54,9 @@ export interface ResumableTask<Data = unknown> extends Task<Data> {
   /** What saveCheckpoint() last got, in this delivery or an earlier one. Undefined if there is none. */
   readonly checkpoint: unknown;
   /**
-   * Saves where the next delivery should go on: anything JSON, up to 4 KiB; undefined removes it. Resolves when a majority of
-   * the nodes has it; while none answers, it tries for as long as the lease lasts. A wrong value throws at once. It
-   * rejects with the reason LEASE_LOST.
+   * Saves where the next delivery should go on: plain JSON values, up to 4 KiB; undefined removes it. Resolves when a majority
+   * of the nodes has it; while none answers, it tries for as long as the lease lasts. A value that would come back as another
+   * type, such as a Date, throws at once. It rejects with the reason LEASE_LOST.
    */
   saveCheckpoint(value: unknown): Promise<void>;
   /** The worker has begun to stop. The handler can finish, or hand the task back with `throw new Snooze(0)`, which uses no attempt. */

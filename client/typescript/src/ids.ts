@@ -1,5 +1,8 @@
 // UUIDs of version 7. They sort by time, so the nodes write them close together.
 
+/** The request id for a task whose id this package has made. No other call has that task id, so a constant is enough. */
+export const FIRST_REQUEST = "0";
+
 const random = new Uint16Array(4096);
 let used = random.length;
 

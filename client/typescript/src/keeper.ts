@@ -95,7 +95,7 @@ export class Keeper {
           const {message, code, reason, metadata} = error as FilaError;
           this.tell({kind: "failed", message, code, facts: {reason, metadata}});
           this.stopping.abort();
-        } else if (this.calls.cluster.isReachable) {
+        } else if (this.calls.cluster.isReachable && !this.settler.isLate) {
           // The dequeue may have leased tasks. Repeating it shows which; if it leased none, this may lease some.
           const answer = await this.calls.call<{tasks: Leased[]}>("POST", this.path("dequeue"), request, {timeout: 2000}).catch(() => undefined);
           batch = this.hold(answer?.tasks ?? [], now());
@@ -115,7 +115,7 @@ export class Keeper {
     for (;;) {
       try {
         const {tasks} = await this.calls.call<{tasks: Leased[]}>("POST", this.path("dequeue?payloads=text"),
-          {...request, wait: durationOf("wait", wait)}, {signal, onDoubt: () => isDoubtful = true});
+          {...request, wait: durationOf("wait", wait)}, {signal, onDoubt: () => isDoubtful = true, hold: () => this.settler.afterLateAcks()});
         // Those of a lost answer may have little time left, so the next tick extends them.
         return this.hold(tasks, isDoubtful ? began : now());
       } catch (error) {

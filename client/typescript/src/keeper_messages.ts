@@ -68,17 +68,16 @@ export interface Report {
 
 export interface Nack {
   reason: string;
-  delay?: string;
-  backoff?: boolean;
+  delay?: string;  // absent: the queue's backoff
   reject?: boolean;
   snooze?: boolean;
   whole_group?: boolean;
   stack_trace?: string;
 }
 
-/** How an attempt has ended. With `drop`, the cluster has ended it. */
+/** How an attempt has ended. With `drop`, the cluster has ended it. A `done` can still follow that. */
 export type Outcome = {token: string; progress?: Report} & (
-  {kind: "done"; result: Record<string, string>; next: object[]} |
+  {kind: "done"; id: string; result: Record<string, string>; next: object[]} |
   {kind: "failed"; nack: Nack; unbegun: string[]} |
   {kind: "unbegun" | "drop"});
 
@@ -100,4 +99,5 @@ export type ToWorker =
   {kind: "failed"; message: string; code: Code; facts: Partial<FilaError>} |
   {kind: "closed"};
 
+export const STOPPED: Nack = {reason: "the worker was stopped", delay: "0s"};
 export const NEXT_REFUSED = "its follow-up tasks can't be added: ";

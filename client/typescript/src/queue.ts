@@ -41,7 +41,7 @@ export interface TaskStatus<Result> {
   endedAt?: Date;
   /** If it is leased. */
   progress?: Progress;
-  /** If it is done. */
+  /** If it is done. If the result is missing or incomplete, reading this throws ResultLost. */
   result?: Result;
   /** Why it was cancelled, why its last attempt failed, or why its result is missing. */
   reason: string;
@@ -133,7 +133,7 @@ export class Queue<Data = unknown, Result = unknown> {
         const end = wordIn(answer.end), why = answer.reason && `: ${answer.reason}`;
         if (end === "done") {
           const {result, problem} = this.resultIn(answer);
-          if (problem) throw new ResultLost(`task ${id} is done, but: ${problem}`);
+          if (problem) throw lost(id, problem);
           return result as Result;
         }
         if (end === "dead") throw new TaskFailed(`task ${id} failed for good${why}`, end);
@@ -152,12 +152,17 @@ export class Queue<Data = unknown, Result = unknown> {
     if (!found) return undefined;
     const state = wordIn(found.state).replace("acked", "done") as State, report = found.progress;
     const ending = state === "done" ? this.resultIn(found) : {};
-    return {
+    const status = {
       state, attempt: found.attempt, reason: ending.problem || found.reason, replacedBy: found.replaced_by ?? "",
       enqueuedAt: dateIn(found.enqueue_time), dueAt: dateIn(found.due_time), endedAt: dateIn(found.end_time),
       progress: report && {done: exact(report.done), total: exact(report.total), note: report.note},
       result: ending.result,
     };
+    const get = () => {
+      throw lost(this.idOf(task), ending.problem);
+    };
+    // Not enumerable, so that a program can still log the status, or send it on.
+    return ending.problem ? Object.defineProperty(status, "result", {get, enumerable: false}) : status;
   }
 
   /** Cancels these tasks, and returns how many had not ended. An empty list cancels none. It needs `admin`. */
@@ -217,6 +222,8 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 }
 limitArguments(Queue.prototype, {enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1});
+
+const lost = (id: string, problem?: string): ResultLost => new ResultLost(`task ${id} is done, but: ${problem}`);
 
 async function unlessUnknown<Value>(call: Promise<Value>): Promise<Value | undefined> {
   try {

@@ -2,7 +2,7 @@
 
 import {Calls, listAll, remove} from "./calls.js";
 import {dateIn, durationOf, millisecondsIn, nameOf, wordIn} from "./encoding.js";
-import {newId} from "./ids.js";
+import {FIRST_REQUEST, newId} from "./ids.js";
 import {checked, limitArguments, oneOf, TEXT, TIME} from "./options.js";
 import {checkedTask, messageOf, NewTask} from "./tasks.js";
 
@@ -89,7 +89,7 @@ export class Schedules {
   /** Adds its task now, in addition to its ticks, and returns the id of that task. */
   async run(name: string): Promise<string> {
     const id = newId();
-    await this.calls.call("POST", `schedules/${nameOf("schedule", name)}:run`, {task_id: id});
+    await this.calls.call("POST", `schedules/${nameOf("schedule", name)}:run`, {task_id: id, request_id: FIRST_REQUEST});
     return id;
   }
 

@@ -34,18 +34,21 @@ interface Result {
 
 type Done = Extract<Outcome, {kind: "done"}>;
 
-export function referenceTo(lease: Lease, progress?: Report): object {
+/** Enough to settle a task, also after the keeper has given up its lease. */
+type Settled = Pick<Lease, "id" | "token">;
+
+export function referenceTo(lease: Settled, progress?: Report): object {
   return {task_id: lease.id, lease_token: lease.token, progress};
 }
 
 export class Settler {
-  private readonly acks: {lease: Lease; result: Record<string, string>}[] = [];
+  private readonly acks: {lease: Settled; result: Record<string, string>}[] = [];
   private readonly others: (() => Promise<void>)[] = [];
   private ackCalls = 0;
   private otherCalls = 0;
   private returns = 0;  // of groups or unbegun tasks, which later tasks must not overtake
   private waiters: (() => void)[] = [];
-  private readonly unconfirmed = new Map<Lease, "done" | "failed">();  // verdicts that are not answered yet
+  private readonly unconfirmed = new Map<Settled, "done" | "failed">();  // verdicts that are not answered yet
   private readonly givenUp = new AbortController();
 
   constructor(private readonly calls: Calls, private readonly queue: string, private readonly leases: Map<string, Lease>,
@@ -58,13 +61,11 @@ export class Settler {
     const unbegun: Lease[] = [];
     for (const outcome of outcomes) {
       const [lease] = this.claim([outcome.token]);
-      if (lease && (outcome.kind === "done" || outcome.kind === "failed")) this.unconfirmed.set(lease, outcome.kind);
-      if (outcome.kind === "failed") this.addFailure(lease, outcome);
+      if (outcome.kind === "done") this.addSuccess({id: outcome.id, token: outcome.token}, outcome);
+      else if (outcome.kind === "failed") this.addFailure(lease, outcome);
       else if (!lease) continue;
       else if (outcome.kind === "unbegun") unbegun.push(lease);
-      else if (outcome.kind !== "done") this.leases.delete(lease.token);
-      else if (outcome.next.length) this.others.push(() => this.complete(lease, outcome));
-      else this.acks.push({lease, result: outcome.result});
+      else this.leases.delete(lease.token);
     }
     if (unbegun.length) this.addReturn(() => this.giveBack(unbegun));
     while (this.ackCalls < ACK_CALLS && this.acks.length) void this.sendAcks();
@@ -74,6 +75,16 @@ export class Settler {
   /** Until the worker may take more tasks. */
   async room(): Promise<void> {
     while (!this.stopping.aborted && (this.returns || this.acks.length + this.others.length >= UNSETTLED_MOST)) await this.change();
+  }
+
+  /** An ack is on its way although its lease may be over. It counts only if no dequeue overtakes it. */
+  get isLate(): boolean {
+    for (const [{token}, kind] of this.unconfirmed) if (kind === "done" && !this.leases.has(token)) return true;
+    return false;
+  }
+
+  async afterLateAcks(): Promise<void> {
+    while (!this.stopping.aborted && this.isLate) await this.change();
   }
 
   /**
@@ -98,8 +109,15 @@ export class Settler {
     return tokens.flatMap((token) => this.leases.get(token) ?? []).map((lease) => Object.assign(lease, {isSettling: true}));
   }
 
+  private addSuccess(lease: Settled, outcome: Done): void {
+    this.unconfirmed.set(lease, "done");
+    if (outcome.next.length) this.others.push(() => this.complete(lease, outcome));
+    else this.acks.push({lease, result: outcome.result});
+  }
+
   /** The group's other tasks go back after its snooze, or this worker would get them again. */
   private addFailure(lease: Lease | undefined, {nack, progress, unbegun}: Extract<Outcome, {kind: "failed"}>): void {
+    if (lease) this.unconfirmed.set(lease, "failed");
     const waiting = this.claim(unbegun);
     const send = async () => {
       if (lease) await this.nack(lease, nack, progress);
@@ -142,20 +160,20 @@ export class Settler {
     this.otherCalls--;
   }
 
-  private async giveBack(leases: Lease[]): Promise<void> {
+  private async giveBack(leases: Settled[]): Promise<void> {
     for (let first = 0; first < leases.length; first += CALL_LEASES) {
       const part = leases.slice(first, first + CALL_LEASES);
       await this.update("nack", part, {leases: part.map((lease) => referenceTo(lease)), not_begun: true});
     }
   }
 
-  private async nack(lease: Lease, nack: Nack, progress?: Report): Promise<void> {
+  private async nack(lease: Settled, nack: Nack, progress?: Report): Promise<void> {
     const [result] = await this.update("nack", [lease], {...nack, leases: [referenceTo(lease, progress)]});
     if (result?.dead) this.calls.logger.error(`fila: task ${lease.id} failed for good, and is now a dead letter`);
   }
 
   /** While the next tasks are refused, for example because their queue is full, this one waits with its lease. */
-  private async complete(lease: Lease, {result, next, progress}: Done): Promise<void> {
+  private async complete(lease: Settled, {result, next, progress}: Done): Promise<void> {
     const request = {lease: {...referenceTo(lease), ...result}, follow_ups: next};
     for (;;) {
       try {
@@ -174,7 +192,7 @@ export class Settler {
   }
 
   /** Returns no results if it has failed for good. */
-  private async update(verb: string, leases: Lease[], request: Partial<Nack> & {leases: object[]; not_begun?: boolean}): Promise<Result[]> {
+  private async update(verb: string, leases: Settled[], request: Partial<Nack> & {leases: object[]; not_begun?: boolean}): Promise<Result[]> {
     let results: Result[] = [];
     for (;;) {
       try {
@@ -192,7 +210,7 @@ export class Settler {
     return results;
   }
 
-  private ended(leases: Lease[], results: Result[]): void {
+  private ended(leases: Settled[], results: Result[]): void {
     leases.forEach((lease, at) => {
       this.leases.delete(lease.token);
       this.unconfirmed.delete(lease);

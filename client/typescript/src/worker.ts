@@ -10,7 +10,7 @@ import {Format, millisecondsIn} from "./encoding.js";
 import {FilaError, shareAmongCopies} from "./errors.js";
 import {around, aroundEnqueue, Hook} from "./hooks.js";
 import {startKeeper} from "./keeper_link.js";
-import {Batch, Connection, Outcome, sharedCells, sharedNow, ToKeeper, ToWorker} from "./keeper_messages.js";
+import {Batch, Connection, Outcome, sharedCells, sharedNow, STOPPED, ToKeeper, ToWorker} from "./keeper_messages.js";
 import {nextTick} from "./node_clock.js";
 import {checked, countFrom, FUNCTION, limitArguments, SIGNAL, timeFrom} from "./options.js";
 import {stopPatience, Wanted} from "./policy.js";
@@ -64,7 +64,8 @@ interface Running {
   began: number;
   finishedBefore: number;
   timer?: Timer;
-  /** Its outcome no longer counts in the last two. */
+  hasTimedOut?: boolean;
+  /** In the last two, only a success can still count. */
   state: "running" | "hurried" | "ended" | "stuck";
 }
 
@@ -164,7 +165,7 @@ export class Worker {
     }
     this.timers.grace = after(LAST_CHANCE, () => {
       for (const each of this.running.values()) {
-        if (each.state === "hurried") this.settle(each.attempt.returned({reason: "the worker was stopped"}));
+        if (each.state === "hurried") this.settle(each.attempt.returned(STOPPED));
         each.state = "stuck";
       }
       this.schedule();
@@ -274,21 +275,33 @@ export class Worker {
     this.running.set(token, running);
     this.owesStart = false;
     const limit = leased.time_limit && millisecondsIn(leased.time_limit);
-    if (limit && limit < 2 ** 31) running.timer = after(since + limit - now(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
+    if (limit && limit < 2 ** 31) {
+      running.timer = after(since + limit - now(), () => {
+        running.hasTimedOut = true;
+        this.interrupt(token, `it has timed out after ${limit / 1000} s`);
+      });
+    }
     runHandler(attempt, this.handler, this.client.hooks, this.surroundings.logger).then(
-      (value) => this.finish(running, () => attempt.succeeded(value)),
+      (value) => this.finish(running, this.afterSuccess(running, value)),
       async (error) => {
         if (attempt.saving) await attempt.saving;
-        this.finish(running, () => running.state === "hurried" ? attempt.returned({reason: "the worker was stopped"}) : attempt.failed(error));
+        this.finish(running, running.state === "running" ? attempt.failed(error) : afterEnd(running));
       });
   }
 
-  private finish(running: Running, decide: () => Outcome): void {
+  /** The cluster accepts an ack after its lease too, until the task is leased again. */
+  private afterSuccess(running: Running, value: unknown): Outcome | undefined {
+    const {attempt, state, hasTimedOut} = running;
+    const counts = state === "running" || (!attempt.mayKnowItsEnd && !hasTimedOut && this.phase !== "closing");
+    return counts ? attempt.succeeded(value) : afterEnd(running);
+  }
+
+  private finish(running: Running, outcome?: Outcome): void {
     cancel(running.timer);
     this.running.delete(running.token);
     this.schedule();
-    if (running.state !== "ended" && running.state !== "stuck") {
-      const outcome = decide(), group = running.attempt.group;
+    if (outcome) {
+      const group = running.attempt.group;
       if (outcome.kind === "failed" && outcome.nack.whole_group && group) outcome.unbegun = this.reserve.remove((leased) => leased.group === group);
       this.settle(outcome);
     }
@@ -311,7 +324,7 @@ export class Worker {
 
   private noteStuck(running: Running): void {
     running.state = "stuck";
-    this.surroundings.logger.warn(`fila: the handler of task ${running.attempt.id} goes on in vain; it should end once task.signal aborts`);
+    this.surroundings.logger.warn(`fila: the handler of task ${running.attempt.id} goes on without its lease; it should end once task.signal aborts`);
     if ([...this.running.values()].filter((each) => each.state === "stuck").length === this.concurrency && this.phase === "working") {
       this.beginToStop(new WorkerStuck(`all ${this.concurrency} handlers are stuck, although their attempts have ended`));
     }
@@ -319,6 +332,11 @@ export class Worker {
   }
 }
 limitArguments(Worker.prototype, {stop: 0});
+
+/** For a handler that was told to stop, and whose outcome does not count. Its task goes back, unless the cluster has it already. */
+function afterEnd({attempt, state}: Running): Outcome | undefined {
+  return state === "hurried" ? attempt.returned(STOPPED) : undefined;
+}
 
 /** @internal Calls the handler inside the hooks. */
 export async function runHandler(attempt: Attempt, handler: ResumableHandler<unknown, unknown>, hooks: readonly Hook[], logger: Logger): Promise<unknown> {

@@ -9,7 +9,7 @@ import {json} from "node:stream/consumers";
 import {setTimeout as sleep} from "node:timers/promises";
 import {MessagePort} from "node:worker_threads";
 
-import {BatchError, Client, FilaError, NotDone, Reject, Retry, Snooze, TaskFailed} from "fila";
+import {BatchError, Client, FilaError, NotDone, Reject, ResultLost, Retry, Snooze, TaskFailed} from "fila";
 import {Client as FetchClient} from "fila/fetch";
 
 import {clock as libraryClock} from "./node_modules/fila/dist/node/timers.js";
@@ -66,33 +66,80 @@ export async function everyOptionArrives() {
   await client.close();
 }
 
-export async function eachWarningOfANodeIsLoggedOnce() {
-  const hour = 3600000, at = new Date(Date.now() + hour), late = (id) => queue.task(1, {id, delay: hour, ttl: hour});
+export async function aTaskThatExpiresBeforeItIsDueIsRefused() {
+  const hour = 3600000, at = new Date(Date.now() + hour), late = queue.task(1, {delay: hour, ttl: hour});
   const fine = [{at, ttl: 2 * hour}, {delay: hour}, {delay: hour, ttl: 60000, replaceKey: "a", maxDelay: 1000}];
-  const follow = async (own) => {
-    const first = own.queue(`${name}-first`), worker = first.work((task) => task.addNext(late("next")));
+  assert.deepEqual((await client.enqueueMany(fine.map((options) => queue.task(1, options)))).map((each) => each.warning), fine.map(() => undefined));
+  for (const add of [
+    () => client.enqueue(late), () => client.enqueueMany([queue.task(0), late]).catch((error) => Promise.reject(error.errors[1])),
+    () => client.enqueueMany([client.queue(`${name}-other`).task(0), late], {atomic: true}),
+    () => client.sets.open(name, late), () => client.schedules.set(name, late, {every: 24 * hour}),
+  ]) await assert.rejects(add(), {code: "INVALID_ARGUMENT", reason: "EXPIRES_BEFORE_DUE"}, String(add));
+}
+
+export async function eachWarningOfANodeIsLoggedOnce() {
+  const warnings = [], own = new Client({logger: {...quiet, warn: (text) => warnings.push(text)}}), first = own.queue(`${name}-first`);
+  for (let round = 0; round < 2; round++) {
+    const worker = first.work((task) => task.addNext(queue.task(1, {id: "next", delay: 3600000, ttl: 3600000})));
     await first.wait(await first.enqueue(1));
     await worker.stop();
-  };
-  for (const [subject, add] of [
-    ["", (own) => own.enqueueMany(fine.map((options) => queue.task(1, options)))],
-    ["task one", (own) => own.enqueue(queue.task(1, {id: "one", at, ttl: 60000}))],
-    ["task listed", (own) => own.enqueueMany([queue.task(0), late("listed")])],
-    ["task across", (own) => own.enqueueMany([own.queue(`${name}-other`).task(0), late("across")], {atomic: true})],
-    ["task next", follow],
-    [`set ${name}`, (own) => own.sets.open(name, late())],
-    [`schedule ${name}`, (own) => own.schedules.set(name, late(), {every: 24 * hour})],
-    ["task \\S+", (own) => own.schedules.run(name)],
-  ]) {
-    const warnings = [], own = new Client({logger: {...quiet, warn: (text) => warnings.push(text)}});
-    await add(own);
-    await add(own);
-    await own.close();
-    assert.match(warnings.filter((text) => text.includes("EXPIRES_BEFORE_DUE")).join("\n"),
-      subject ? new RegExp(`^fila: ${subject}: .*expire before it is due.*$`) : /^$/);
   }
-  const receipt = await client.enqueue(late("last"));
-  assert.deepEqual([receipt, receipt.warning], [{queue: name, id: "last", duplicate: false}, "EXPIRES_BEFORE_DUE"]);
+  assert.match(warnings.filter((text) => text.includes("EXPIRES_BEFORE_DUE")).join("\n"), /^fila: task next: .*expire before it is due.*$/);
+}
+
+export async function eachCallBringsBackACancelledTask() {
+  const task = queue.task(1, {id: "again"});
+  for (const add of [() => client.enqueue(task), () => client.enqueueMany([task, task]), () => client.enqueueMany([task], {atomic: true})]) {
+    for (let round = 0; round < 3; round++) {
+      await add();
+      assert.equal(await queue.cancel("again"), 1, String(add));
+    }
+  }
+}
+
+export async function aCheckpointThatWouldChangeIsRefused() {
+  const plain = [null, "", 0.1, 2n ** 64n, {page: [1, null, {done: true}]}];
+  const changing = [
+    [{since: [new Date()]}, /Date at \.since\[0\].*toISOString/], [new Map(), /Map.*its entries/], [{seen: new Set()}, /Set at \.seen.*an array/],
+    [[undefined], /undefined at \[0\].*null/], [new Array(1), /undefined at/], [NaN, /NaN.*null/], [{id: 5n}, /BigInt 5 at \.id.*a string/],
+    [new (class Cursor {})(), /Cursor.*a plain object/], [{next: () => 1}, /Function at \.next/], [Buffer.from("a"), /Buffer/],
+  ];
+  const worker = queue.work(async (task) => {
+    for (const value of plain) assert.deepEqual(await task.saveCheckpoint(value).then(() => task.checkpoint), value);
+    await task.saveCheckpoint({page: 1, cursor: undefined});
+    for (const [value, message] of changing) assert.throws(() => task.saveCheckpoint(value), {name: "TypeError", message});
+    return task.checkpoint;
+  });
+  await queue.configure({maxAttempts: 1});
+  assert.deepEqual(await queue.wait(await queue.enqueue(1)).finally(() => worker.stop()), {page: 1});
+}
+
+export async function aMissingResultCannotBeReadFromAStatus() {
+  const worker = queue.work(() => "x".repeat(1 << 17)), receipt = await queue.enqueue(1);
+  await assert.rejects(queue.wait(receipt), ResultLost);
+  await worker.stop();
+  const status = await queue.status(receipt);
+  assert.throws(() => status.result, ResultLost);
+  assert.match(JSON.stringify(status), /"done".*too large/);
+}
+
+export async function theAddressesForGrpcAloneAreAMistake() {
+  const servers = process.env.FILA_HTTP_SERVERS;
+  process.env.FILA_SERVERS = "127.0.0.1:1";
+  await new Client().close();
+  delete process.env.FILA_HTTP_SERVERS;
+  assert.throws(() => new Client(), /FILA_SERVERS is set.*set FILA_HTTP_SERVERS/);
+  await new Client({servers}).close();
+}
+
+export async function aHandlerThatNeverUsedItsSignalFinishesItsTaskAfterItsLease() {
+  const warnings = [], own = new Client({logger: {...quiet, warn: (text) => warnings.push(text)}});
+  const worker = own.queue(name).work(async ({id, leaseToken}) => {
+    await client.call("POST", `queues/${name}/tasks:nack`, {leases: [{task_id: id, lease_token: String(leaseToken)}], delay: "3600s"});
+    await until(() => warnings.length);
+    return "done";
+  }, {lease: 1000});
+  assert.equal(await queue.wait(await queue.enqueue(1), {timeout: 30000}).finally(() => worker.stop()), "done");
 }
 
 export async function oneBadTaskFailsNoOther() {

@@ -34,6 +34,8 @@ export declare class Attempt implements ResumableTask {
     get enqueuedAt(): Date;
     get finishedSet(): Task["finishedSet"];
     get signal(): AbortSignal;
+    /** Whether the handler can have noticed the end of its attempt. Then it may have returned with its work unfinished. */
+    get mayKnowItsEnd(): boolean;
     get stopping(): boolean;
     get stoppingSignal(): AbortSignal;
     /** Checkpoints that the handler has not awaited. A nack would end their lease. */

@@ -22,11 +22,13 @@ class Attempt {
         this.#next = [];
         this.#reportedAt = -Infinity;
         this.#isOver = false;
+        this.#hasGivenSignal = false;
         // Handlers can take these three out of their task.
         this.saveCheckpoint = (value) => {
             const text = (0, checkpoints_js_1.encodeCheckpoint)(value);
             this.checkpoint = (0, checkpoints_js_1.checkpointOf)({ checkpoint_text: text });
-            return (this.#checkpoints ??= new checkpoints_js_1.Checkpoints(this.#around.calls, this.queue, this.#leased, this.signal)).save(text);
+            const { signal } = this.#controller ??= new AbortController();
+            return (this.#checkpoints ??= new checkpoints_js_1.Checkpoints(this.#around.calls, this.queue, this.#leased, signal)).save(text);
         };
         this.progress = (done, total = 0, note = "") => {
             try {
@@ -74,6 +76,7 @@ class Attempt {
     #reportedAt;
     #reporter;
     #isOver;
+    #hasGivenSignal;
     get leaseToken() {
         return BigInt(this.#leased.lease_token);
     }
@@ -85,7 +88,12 @@ class Attempt {
         return name && done && failed ? { name, done: Number(done), failed: Number(failed) } : undefined;
     }
     get signal() {
+        this.#hasGivenSignal = true;
         return (this.#controller ??= new AbortController()).signal;
+    }
+    /** Whether the handler can have noticed the end of its attempt. Then it may have returned with its work unfinished. */
+    get mayKnowItsEnd() {
+        return this.#hasGivenSignal || Boolean(this.#checkpoints?.wasRefused);
     }
     get stopping() {
         return this.#stop?.signal.aborted ?? false;
@@ -136,7 +144,7 @@ class Attempt {
         const result = this.takeResult(value), problem = result.result_problem;
         if (problem)
             this.#around.logger.warn(`fila: task ${this.id} is done without its result: ${problem}`);
-        return { kind: "done", token: this.#leased.lease_token, progress: this.#report, result, next };
+        return { kind: "done", id: this.id, token: this.#leased.lease_token, progress: this.#report, result, next };
     }
     failed(thrown) {
         // Node's own functions wrap the reason of a signal, and a handler may wrap that error again.
@@ -189,7 +197,7 @@ class Attempt {
         }
         if (typeof delay === "number" && !Number.isNaN(delay))
             return { delay: (0, encoding_js_1.durationOf)("delay", Math.max(0, Math.min(delay, DELAY_MOST))) };
-        return { backoff: true };
+        return {};
     }
 }
 exports.Attempt = Attempt;

@@ -32,10 +32,10 @@ class Batches {
         return entry.outcome;
     }
     async addMany(tasks) {
-        const queues = new Map();
+        const queues = new Map(), requestId = (0, ids_js_1.newId)();
         const entries = tasks.map((task) => {
             try {
-                const entry = entryOf(task);
+                const entry = entryOf(task, requestId);
                 if (!queues.get(task.queue)?.push(entry))
                     queues.set(task.queue, [entry]);
                 return entry;
@@ -53,7 +53,8 @@ class Batches {
             return [];
         if (tasks.length > BATCH_TASKS)
             throw (0, errors_js_1.invalid)(`an atomic batch can have ${BATCH_TASKS} tasks, not ${tasks.length}`);
-        const queue = tasks.every((task) => task.queue === tasks[0].queue) ? tasks[0].queue : "-", entries = tasks.map(entryOf);
+        const queue = tasks.every((task) => task.queue === tasks[0].queue) ? tasks[0].queue : "-";
+        const requestId = (0, ids_js_1.newId)(), entries = tasks.map((task) => entryOf(task, requestId));
         const messages = entries.map(({ message }, at) => ({ ...message, queue: queue === "-" ? tasks[at].queue : undefined }));
         const { results } = await this.calls.call("POST", `queues/${queue}/tasks:batch`, { tasks: messages, atomic: true });
         const outcomes = entries.map((entry, at) => outcomeOf(tasks[at].queue, entry, results[at]));
@@ -209,10 +210,12 @@ function batchSize(entryAt) {
     }
     return count;
 }
-function entryOf(task) {
+/** The tasks of one call share their request id, because a task id can come twice. */
+function entryOf(task, requestId) {
     const message = (0, tasks_js_1.messageOf)(task), hasNewId = !message.task_id;
     if (hasNewId)
         message.task_id = (0, ids_js_1.newId)();
+    message.request_id = hasNewId ? ids_js_1.FIRST_REQUEST : requestId ?? (0, ids_js_1.newId)();
     let characters = TASK_CHARACTERS;
     for (const value of Object.values(message))
         if (value)

@@ -16,6 +16,8 @@ export interface CallOptions {
     isPoll?: boolean;
     /** Called after a try that may have taken effect. */
     onDoubt?: () => void;
+    /** Each try waits for this, once there is a node to call. */
+    hold?: () => Promise<void>;
     /** Called before each try, and returns its request. */
     onTry?: () => object;
     /** Called after each try that has failed. */

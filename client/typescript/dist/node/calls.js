@@ -70,6 +70,8 @@ class Calls {
                         if (options.isPoll && this.cluster.isReachable)
                             began += queuedFor;
                         const node = await this.cluster.choose(until(), signal);
+                        if (options.hold)
+                            await options.hold();
                         signal?.throwIfAborted();
                         if (options.onTry)
                             body = this.bodyFor(options.onTry());

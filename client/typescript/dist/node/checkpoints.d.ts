@@ -11,6 +11,8 @@ export declare class Checkpoints {
     private readonly over;
     /** Resolves when all saves so far have ended. */
     ended: Promise<void>;
+    /** A save has failed because the lease was over. */
+    wasRefused: boolean;
     private newest;
     private saved?;
     private sent;

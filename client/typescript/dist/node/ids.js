@@ -1,7 +1,9 @@
 "use strict";
 // UUIDs of version 7. They sort by time, so the nodes write them close together.
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.newId = void 0;
+exports.newId = exports.FIRST_REQUEST = void 0;
+/** The request id for a task whose id this package has made. No other call has that task id, so a constant is enough. */
+exports.FIRST_REQUEST = "0";
 const random = new Uint16Array(4096);
 let used = random.length;
 function hex(bits, above = 0) {

@@ -95,7 +95,7 @@ class Keeper {
                     this.tell({ kind: "failed", message, code, facts: { reason, metadata } });
                     this.stopping.abort();
                 }
-                else if (this.calls.cluster.isReachable) {
+                else if (this.calls.cluster.isReachable && !this.settler.isLate) {
                     // The dequeue may have leased tasks. Repeating it shows which; if it leased none, this may lease some.
                     const answer = await this.calls.call("POST", this.path("dequeue"), request, { timeout: 2000 }).catch(() => undefined);
                     batch = this.hold(answer?.tasks ?? [], (0, timers_js_1.now)());
@@ -114,7 +114,7 @@ class Keeper {
         let isDoubtful = false;
         for (;;) {
             try {
-                const { tasks } = await this.calls.call("POST", this.path("dequeue?payloads=text"), { ...request, wait: (0, encoding_js_1.durationOf)("wait", wait) }, { signal, onDoubt: () => isDoubtful = true });
+                const { tasks } = await this.calls.call("POST", this.path("dequeue?payloads=text"), { ...request, wait: (0, encoding_js_1.durationOf)("wait", wait) }, { signal, onDoubt: () => isDoubtful = true, hold: () => this.settler.afterLateAcks() });
                 // Those of a lost answer may have little time left, so the next tick extends them.
                 return this.hold(tasks, isDoubtful ? began : (0, timers_js_1.now)());
             }

@@ -58,18 +58,18 @@ export interface Report {
 export interface Nack {
     reason: string;
     delay?: string;
-    backoff?: boolean;
     reject?: boolean;
     snooze?: boolean;
     whole_group?: boolean;
     stack_trace?: string;
 }
-/** How an attempt has ended. With `drop`, the cluster has ended it. */
+/** How an attempt has ended. With `drop`, the cluster has ended it. A `done` can still follow that. */
 export declare type Outcome = {
     token: string;
     progress?: Report;
 } & ({
     kind: "done";
+    id: string;
     result: Record<string, string>;
     next: object[];
 } | {
@@ -123,4 +123,5 @@ export declare type ToWorker = {
 } | {
     kind: "closed";
 };
+export declare const STOPPED: Nack;
 export declare const NEXT_REFUSED = "its follow-up tasks can't be added: ";

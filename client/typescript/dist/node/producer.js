@@ -55,7 +55,7 @@ class Producer {
     }
     /**
      * Makes any other call of the HTTP API, such as call("POST", "queues/mail:pause", {}). It is repeated like the others,
-     * so give a dequeue, a purge or a redrive a request_id.
+     * so give a new task, a dequeue, a purge or a redrive a request_id.
      *
      * A request's `wait` is added to the client's timeout. Each such call takes a connection, so use queue.wait for many tasks.
      * close() waits for a dequeue to end.

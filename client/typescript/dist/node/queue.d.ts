@@ -25,7 +25,7 @@ export interface TaskStatus<Result> {
     endedAt?: Date;
     /** If it is leased. */
     progress?: Progress;
-    /** If it is done. */
+    /** If it is done. If the result is missing or incomplete, reading this throws ResultLost. */
     result?: Result;
     /** Why it was cancelled, why its last attempt failed, or why its result is missing. */
     reason: string;

@@ -52,7 +52,7 @@ class Queue {
                 if (end === "done") {
                     const { result, problem } = this.resultIn(answer);
                     if (problem)
-                        throw new errors_js_1.ResultLost(`task ${id} is done, but: ${problem}`);
+                        throw lost(id, problem);
                     return result;
                 }
                 if (end === "dead")
@@ -76,12 +76,17 @@ class Queue {
             return undefined;
         const state = (0, encoding_js_1.wordIn)(found.state).replace("acked", "done"), report = found.progress;
         const ending = state === "done" ? this.resultIn(found) : {};
-        return {
+        const status = {
             state, attempt: found.attempt, reason: ending.problem || found.reason, replacedBy: found.replaced_by ?? "",
             enqueuedAt: (0, encoding_js_1.dateIn)(found.enqueue_time), dueAt: (0, encoding_js_1.dateIn)(found.due_time), endedAt: (0, encoding_js_1.dateIn)(found.end_time),
             progress: report && { done: (0, encoding_js_1.exact)(report.done), total: (0, encoding_js_1.exact)(report.total), note: report.note },
             result: ending.result,
         };
+        const get = () => {
+            throw lost(this.idOf(task), ending.problem);
+        };
+        // Not enumerable, so that a program can still log the status, or send it on.
+        return ending.problem ? Object.defineProperty(status, "result", { get, enumerable: false }) : status;
     }
     /** Cancels these tasks, and returns how many had not ended. An empty list cancels none. It needs `admin`. */
     async cancel(tasks) {
@@ -141,6 +146,7 @@ class Queue {
 }
 exports.Queue = Queue;
 (0, options_js_1.limitArguments)(Queue.prototype, { enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1 });
+const lost = (id, problem) => new errors_js_1.ResultLost(`task ${id} is done, but: ${problem}`);
 async function unlessUnknown(call) {
     try {
         return await call;

@@ -10,7 +10,9 @@ export interface Lease extends Ticket {
     isSettling: boolean;
     progress?: Report;
 }
-export declare function referenceTo(lease: Lease, progress?: Report): object;
+/** Enough to settle a task, also after the keeper has given up its lease. */
+declare type Settled = Pick<Lease, "id" | "token">;
+export declare function referenceTo(lease: Settled, progress?: Report): object;
 export declare class Settler {
     private readonly calls;
     private readonly queue;
@@ -28,12 +30,16 @@ export declare class Settler {
     add(outcomes: Outcome[]): void;
     /** Until the worker may take more tasks. */
     room(): Promise<void>;
+    /** An ack is on its way although its lease may be over. It counts only if no dequeue overtakes it. */
+    get isLate(): boolean;
+    afterLateAcks(): Promise<void>;
     /**
      * Until all is settled, but no longer than `patience`. A verdict can outlast its lease, which a restarted cluster keeps for a
      * while. Returns how many acks no node has confirmed.
      */
     finish(patience: number): Promise<number>;
     private claim;
+    private addSuccess;
     /** The group's other tasks go back after its snooze, or this worker would get them again. */
     private addFailure;
     private addReturn;
@@ -50,3 +56,4 @@ export declare class Settler {
     private ended;
     private call;
 }
+export {};

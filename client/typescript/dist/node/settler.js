@@ -39,20 +39,16 @@ class Settler {
         const unbegun = [];
         for (const outcome of outcomes) {
             const [lease] = this.claim([outcome.token]);
-            if (lease && (outcome.kind === "done" || outcome.kind === "failed"))
-                this.unconfirmed.set(lease, outcome.kind);
-            if (outcome.kind === "failed")
+            if (outcome.kind === "done")
+                this.addSuccess({ id: outcome.id, token: outcome.token }, outcome);
+            else if (outcome.kind === "failed")
                 this.addFailure(lease, outcome);
             else if (!lease)
                 continue;
             else if (outcome.kind === "unbegun")
                 unbegun.push(lease);
-            else if (outcome.kind !== "done")
-                this.leases.delete(lease.token);
-            else if (outcome.next.length)
-                this.others.push(() => this.complete(lease, outcome));
             else
-                this.acks.push({ lease, result: outcome.result });
+                this.leases.delete(lease.token);
         }
         if (unbegun.length)
             this.addReturn(() => this.giveBack(unbegun));
@@ -64,6 +60,17 @@ class Settler {
     /** Until the worker may take more tasks. */
     async room() {
         while (!this.stopping.aborted && (this.returns || this.acks.length + this.others.length >= UNSETTLED_MOST))
+            await this.change();
+    }
+    /** An ack is on its way although its lease may be over. It counts only if no dequeue overtakes it. */
+    get isLate() {
+        for (const [{ token }, kind] of this.unconfirmed)
+            if (kind === "done" && !this.leases.has(token))
+                return true;
+        return false;
+    }
+    async afterLateAcks() {
+        while (!this.stopping.aborted && this.isLate)
             await this.change();
     }
     /**
@@ -88,8 +95,17 @@ class Settler {
     claim(tokens) {
         return tokens.flatMap((token) => this.leases.get(token) ?? []).map((lease) => Object.assign(lease, { isSettling: true }));
     }
+    addSuccess(lease, outcome) {
+        this.unconfirmed.set(lease, "done");
+        if (outcome.next.length)
+            this.others.push(() => this.complete(lease, outcome));
+        else
+            this.acks.push({ lease, result: outcome.result });
+    }
     /** The group's other tasks go back after its snooze, or this worker would get them again. */
     addFailure(lease, { nack, progress, unbegun }) {
+        if (lease)
+            this.unconfirmed.set(lease, "failed");
         const waiting = this.claim(unbegun);
         const send = async () => {
             if (lease)

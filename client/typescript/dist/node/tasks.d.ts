@@ -4,7 +4,10 @@ export declare type Label = string | number | bigint;
 export declare type State = "ready" | "leased" | "delayed" | "done" | "dead" | "cancelled";
 /** Times are in milliseconds. */
 export interface TaskOptions {
-    /** Adding the same task with this id again has no effect, until 10 minutes after it has ended. Default: a new UUID. */
+    /**
+     * Adding the same task with this id again has no effect, until 10 minutes after it is done. But it brings back a cancelled
+     * task or a dead letter. Default: a new UUID.
+     */
     id?: Label;
     /** Strings for the worker, beside the payload. */
     headers?: Record<string, string>;
@@ -14,7 +17,7 @@ export interface TaskOptions {
     at?: Date;
     /** 0-9. Higher ones are delivered first. */
     priority?: number;
-    /** Don't deliver it later than this after its enqueue, delay included. Default: the queue decides. */
+    /** Don't deliver it later than this after its enqueue. It must be longer than the delay. Default: the queue decides. */
     ttl?: number;
     /** Groups take turns, such as "customer-17". */
     group?: Label;
@@ -45,8 +48,8 @@ export interface Receipt {
     id: string;
     /** An earlier call had already added the task. */
     duplicate: boolean;
-    /** For a duplicate: what has become of that task. */
+    /** For a duplicate: what has become of that task. It is dead or cancelled only if it was replaced, or ended during this call. */
     firstState?: State;
-    /** If the task will not run as you asked: the reason, such as "EXPIRES_BEFORE_DUE". Not enumerable. */
+    /** If the task will not run as you asked: the reason, such as "ID_OF_CANCELLED_TASK". Not enumerable. */
     readonly warning?: string;
 }

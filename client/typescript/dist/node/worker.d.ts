@@ -74,6 +74,8 @@ export declare class Worker {
     /** So that no handler sees what another has stored with AsyncLocalStorage.enterWith. */
     private inNewContext;
     private begin;
+    /** The cluster accepts an ack after its lease too, until the task is leased again. */
+    private afterSuccess;
     private finish;
     /** The cluster has ended the attempt, and counted it. Its handler keeps its place until it returns. */
     private interrupt;

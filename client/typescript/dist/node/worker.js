@@ -121,7 +121,7 @@ class Worker {
         this.timers.grace = (0, timers_js_1.after)(LAST_CHANCE, () => {
             for (const each of this.running.values()) {
                 if (each.state === "hurried")
-                    this.settle(each.attempt.returned({ reason: "the worker was stopped" }));
+                    this.settle(each.attempt.returned(keeper_messages_js_1.STOPPED));
                 each.state = "stuck";
             }
             this.schedule();
@@ -239,20 +239,30 @@ class Worker {
         this.running.set(token, running);
         this.owesStart = false;
         const limit = leased.time_limit && (0, encoding_js_1.millisecondsIn)(leased.time_limit);
-        if (limit && limit < 2 ** 31)
-            running.timer = (0, timers_js_1.after)(since + limit - (0, timers_js_1.now)(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
-        runHandler(attempt, this.handler, this.client.hooks, this.surroundings.logger).then((value) => this.finish(running, () => attempt.succeeded(value)), async (error) => {
+        if (limit && limit < 2 ** 31) {
+            running.timer = (0, timers_js_1.after)(since + limit - (0, timers_js_1.now)(), () => {
+                running.hasTimedOut = true;
+                this.interrupt(token, `it has timed out after ${limit / 1000} s`);
+            });
+        }
+        runHandler(attempt, this.handler, this.client.hooks, this.surroundings.logger).then((value) => this.finish(running, this.afterSuccess(running, value)), async (error) => {
             if (attempt.saving)
                 await attempt.saving;
-            this.finish(running, () => running.state === "hurried" ? attempt.returned({ reason: "the worker was stopped" }) : attempt.failed(error));
+            this.finish(running, running.state === "running" ? attempt.failed(error) : afterEnd(running));
         });
     }
-    finish(running, decide) {
+    /** The cluster accepts an ack after its lease too, until the task is leased again. */
+    afterSuccess(running, value) {
+        const { attempt, state, hasTimedOut } = running;
+        const counts = state === "running" || (!attempt.mayKnowItsEnd && !hasTimedOut && this.phase !== "closing");
+        return counts ? attempt.succeeded(value) : afterEnd(running);
+    }
+    finish(running, outcome) {
         (0, timers_js_1.cancel)(running.timer);
         this.running.delete(running.token);
         this.schedule();
-        if (running.state !== "ended" && running.state !== "stuck") {
-            const outcome = decide(), group = running.attempt.group;
+        if (outcome) {
+            const group = running.attempt.group;
             if (outcome.kind === "failed" && outcome.nack.whole_group && group)
                 outcome.unbegun = this.reserve.remove((leased) => leased.group === group);
             this.settle(outcome);
@@ -276,7 +286,7 @@ class Worker {
     }
     noteStuck(running) {
         running.state = "stuck";
-        this.surroundings.logger.warn(`fila: the handler of task ${running.attempt.id} goes on in vain; it should end once task.signal aborts`);
+        this.surroundings.logger.warn(`fila: the handler of task ${running.attempt.id} goes on without its lease; it should end once task.signal aborts`);
         if ([...this.running.values()].filter((each) => each.state === "stuck").length === this.concurrency && this.phase === "working") {
             this.beginToStop(new WorkerStuck(`all ${this.concurrency} handlers are stuck, although their attempts have ended`));
         }
@@ -285,6 +295,10 @@ class Worker {
 }
 exports.Worker = Worker;
 (0, options_js_1.limitArguments)(Worker.prototype, { stop: 0 });
+/** For a handler that was told to stop, and whose outcome does not count. Its task goes back, unless the cluster has it already. */
+function afterEnd({ attempt, state }) {
+    return state === "hurried" ? attempt.returned(keeper_messages_js_1.STOPPED) : undefined;
+}
 /** @internal Calls the handler inside the hooks. */
 async function runHandler(attempt, handler, hooks, logger) {
     const outer = hooks.filter((hook) => hook.aroundHandler);

@@ -18,10 +18,12 @@ export class Attempt {
         this.#next = [];
         this.#reportedAt = -Infinity;
         this.#isOver = false;
+        this.#hasGivenSignal = false;
         this.saveCheckpoint = (value) => {
             const text = encodeCheckpoint(value);
             this.checkpoint = checkpointOf({ checkpoint_text: text });
-            return (this.#checkpoints ??= new Checkpoints(this.#around.calls, this.queue, this.#leased, this.signal)).save(text);
+            const { signal } = this.#controller ??= new AbortController();
+            return (this.#checkpoints ??= new Checkpoints(this.#around.calls, this.queue, this.#leased, signal)).save(text);
         };
         this.progress = (done, total = 0, note = "") => {
             try {
@@ -67,6 +69,7 @@ export class Attempt {
     #reportedAt;
     #reporter;
     #isOver;
+    #hasGivenSignal;
     get leaseToken() {
         return BigInt(this.#leased.lease_token);
     }
@@ -78,7 +81,11 @@ export class Attempt {
         return name && done && failed ? { name, done: Number(done), failed: Number(failed) } : undefined;
     }
     get signal() {
+        this.#hasGivenSignal = true;
         return (this.#controller ??= new AbortController()).signal;
+    }
+    get mayKnowItsEnd() {
+        return this.#hasGivenSignal || Boolean(this.#checkpoints?.wasRefused);
     }
     get stopping() {
         return this.#stop?.signal.aborted ?? false;
@@ -124,7 +131,7 @@ export class Attempt {
         const result = this.takeResult(value), problem = result.result_problem;
         if (problem)
             this.#around.logger.warn(`fila: task ${this.id} is done without its result: ${problem}`);
-        return { kind: "done", token: this.#leased.lease_token, progress: this.#report, result, next };
+        return { kind: "done", id: this.id, token: this.#leased.lease_token, progress: this.#report, result, next };
     }
     failed(thrown) {
         const stop = this.stopping && !isChosen(thrown) ? this.stoppingSignal.reason : undefined;
@@ -174,7 +181,7 @@ export class Attempt {
         }
         if (typeof delay === "number" && !Number.isNaN(delay))
             return { delay: durationOf("delay", Math.max(0, Math.min(delay, DELAY_MOST))) };
-        return { backoff: true };
+        return {};
     }
 }
 function stepsOf(value) {

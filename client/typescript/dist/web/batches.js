@@ -1,7 +1,7 @@
 import { final, timeForRepeats } from "./calls.js";
 import { wordIn } from "./encoding.js";
 import { errorOf, FilaError, invalid, unavailable } from "./errors.js";
-import { newId } from "./ids.js";
+import { FIRST_REQUEST, newId } from "./ids.js";
 import { messageOf } from "./tasks.js";
 import { after, cancel, deadline, jitter, nextTurn, now } from "./timers.js";
 const BATCH_TASKS = 1000;
@@ -23,10 +23,10 @@ export class Batches {
         return entry.outcome;
     }
     async addMany(tasks) {
-        const queues = new Map();
+        const queues = new Map(), requestId = newId();
         const entries = tasks.map((task) => {
             try {
-                const entry = entryOf(task);
+                const entry = entryOf(task, requestId);
                 if (!queues.get(task.queue)?.push(entry))
                     queues.set(task.queue, [entry]);
                 return entry;
@@ -43,7 +43,8 @@ export class Batches {
             return [];
         if (tasks.length > BATCH_TASKS)
             throw invalid(`an atomic batch can have ${BATCH_TASKS} tasks, not ${tasks.length}`);
-        const queue = tasks.every((task) => task.queue === tasks[0].queue) ? tasks[0].queue : "-", entries = tasks.map(entryOf);
+        const queue = tasks.every((task) => task.queue === tasks[0].queue) ? tasks[0].queue : "-";
+        const requestId = newId(), entries = tasks.map((task) => entryOf(task, requestId));
         const messages = entries.map(({ message }, at) => ({ ...message, queue: queue === "-" ? tasks[at].queue : undefined }));
         const { results } = await this.calls.call("POST", `queues/${queue}/tasks:batch`, { tasks: messages, atomic: true });
         const outcomes = entries.map((entry, at) => outcomeOf(tasks[at].queue, entry, results[at]));
@@ -190,10 +191,11 @@ function batchSize(entryAt) {
     }
     return count;
 }
-function entryOf(task) {
+function entryOf(task, requestId) {
     const message = messageOf(task), hasNewId = !message.task_id;
     if (hasNewId)
         message.task_id = newId();
+    message.request_id = hasNewId ? FIRST_REQUEST : requestId ?? newId();
     let characters = TASK_CHARACTERS;
     for (const value of Object.values(message))
         if (value)

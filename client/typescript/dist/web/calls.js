@@ -59,6 +59,8 @@ export class Calls {
                         if (options.isPoll && this.cluster.isReachable)
                             began += queuedFor;
                         const node = await this.cluster.choose(until(), signal);
+                        if (options.hold)
+                            await options.hold();
                         signal?.throwIfAborted();
                         if (options.onTry)
                             body = this.bodyFor(options.onTry());

@@ -1,7 +1,9 @@
-import { contentIn, decode, encode, toUtf8 } from "./encoding.js";
+import { contentIn, decode, encode, exact, toUtf8 } from "./encoding.js";
 import { FilaError } from "./errors.js";
+import { isPlain, tagOf } from "./options.js";
 const CHECKPOINT_BYTES = 4 << 10;
 const CALL_TIMEOUT = 5000;
+const STAND_INS = { Date: "its toISOString()", Set: "an array", Map: "an array of its entries" };
 export function checkpointOf({ checkpoint, checkpoint_text: text }) {
     if (!text && !checkpoint)
         return undefined;
@@ -13,7 +15,37 @@ export function checkpointOf({ checkpoint, checkpoint_text: text }) {
         return content;
     }
 }
+function mistakeIn(value) {
+    if (value === null || typeof value === "string" || typeof value === "boolean" || Array.isArray(value) || isPlain(value))
+        return undefined;
+    if (typeof value === "number")
+        return Number.isFinite(value) ? undefined : [String(value), "null or a string"];
+    if (typeof value === "bigint")
+        return typeof exact(String(value)) === "bigint" ? undefined : [`the BigInt ${value}`, "a string"];
+    if (value === undefined)
+        return ["undefined", "null"];
+    return [`a value of type ${Object(value).constructor?.name || tagOf(value)}`, STAND_INS[tagOf(value)] ?? "a plain object, array, string or number"];
+}
+function checkPlain(value, path, seen) {
+    const [found, instead] = mistakeIn(value) ?? [];
+    if (found) {
+        throw new TypeError(`the checkpoint has ${found}${path && ` at ${path}`}, which would not come back as it is; ` +
+            `save ${instead} instead, and convert it when you read it`);
+    }
+    if (!value || typeof value !== "object" || seen.has(value))
+        return;
+    seen.add(value);
+    if (Array.isArray(value))
+        for (const [at, item] of value.entries())
+            checkPlain(item, `${path}[${at}]`, seen);
+    else
+        for (const [key, item] of Object.entries(value))
+            if (item !== undefined)
+                checkPlain(item, `${path}.${key}`, seen);
+}
 export function encodeCheckpoint(value) {
+    if (value !== undefined)
+        checkPlain(value, "", new Set());
     const text = encode(value, "json"), bytes = toUtf8(text).length;
     if (bytes <= CHECKPOINT_BYTES)
         return text;
@@ -26,6 +58,7 @@ export class Checkpoints {
         this.leased = leased;
         this.over = over;
         this.ended = Promise.resolve();
+        this.wasRefused = false;
         this.newest = "";
         this.sent = 0;
     }
@@ -49,6 +82,7 @@ export class Checkpoints {
             }
             catch (caught) {
                 const error = caught;
+                this.wasRefused ||= error.reason === "LEASE_LOST" || this.over.aborted;
                 if (!error.temporary || this.over.aborted)
                     throw error;
             }

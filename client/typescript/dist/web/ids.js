@@ -1,3 +1,4 @@
+export const FIRST_REQUEST = "0";
 const random = new Uint16Array(4096);
 let used = random.length;
 function hex(bits, above = 0) {

@@ -39,9 +39,16 @@ export class Queue extends PlainQueue {
     }
 }
 limitArguments(Queue.prototype, { work: 2 });
+function defaultServers() {
+    const { FILA_HTTP_SERVERS: forHttp, FILA_SERVERS: forGrpc } = process.env;
+    if (forHttp || !forGrpc)
+        return forHttp || LOCAL_SERVERS;
+    throw new TypeError("FILA_SERVERS is set, but it has the nodes' addresses for gRPC, and this client uses HTTP; " +
+        "set FILA_HTTP_SERVERS to their HTTP addresses, such as 10.0.0.1:8080, or pass the option servers");
+}
 function connectionOf(options) {
     const env = process.env;
-    const { tlsCa = env.FILA_CLIENT_TLS_CA, tlsCert = env.FILA_CLIENT_TLS_CERT, tlsKey = env.FILA_CLIENT_TLS_KEY, token, tokenFile = token === undefined ? env.FILA_CLIENT_TOKEN_FILE : undefined, servers = env.FILA_HTTP_SERVERS || LOCAL_SERVERS, } = options;
+    const { tlsCa = env.FILA_CLIENT_TLS_CA, tlsCert = env.FILA_CLIENT_TLS_CERT, tlsKey = env.FILA_CLIENT_TLS_KEY, token, tokenFile = token === undefined ? env.FILA_CLIENT_TOKEN_FILE : undefined, servers = defaultServers(), } = options;
     const urls = urlsOf(servers, Boolean(tlsCa || tlsCert));
     const discover = options.discover ?? urls.every((url) => new URL(url).pathname === "/");
     return { urls, files: { tlsCa, tlsCert, tlsKey, token, tokenFile }, discover };

@@ -90,7 +90,7 @@ export class Keeper {
                     this.tell({ kind: "failed", message, code, facts: { reason, metadata } });
                     this.stopping.abort();
                 }
-                else if (this.calls.cluster.isReachable) {
+                else if (this.calls.cluster.isReachable && !this.settler.isLate) {
                     const answer = await this.calls.call("POST", this.path("dequeue"), request, { timeout: 2000 }).catch(() => undefined);
                     batch = this.hold(answer?.tasks ?? [], now());
                 }
@@ -107,7 +107,7 @@ export class Keeper {
         let isDoubtful = false;
         for (;;) {
             try {
-                const { tasks } = await this.calls.call("POST", this.path("dequeue?payloads=text"), { ...request, wait: durationOf("wait", wait) }, { signal, onDoubt: () => isDoubtful = true });
+                const { tasks } = await this.calls.call("POST", this.path("dequeue?payloads=text"), { ...request, wait: durationOf("wait", wait) }, { signal, onDoubt: () => isDoubtful = true, hold: () => this.settler.afterLateAcks() });
                 return this.hold(tasks, isDoubtful ? began : now());
             }
             catch (error) {

@@ -43,7 +43,7 @@ export class Queue {
                 if (end === "done") {
                     const { result, problem } = this.resultIn(answer);
                     if (problem)
-                        throw new ResultLost(`task ${id} is done, but: ${problem}`);
+                        throw lost(id, problem);
                     return result;
                 }
                 if (end === "dead")
@@ -66,12 +66,16 @@ export class Queue {
             return undefined;
         const state = wordIn(found.state).replace("acked", "done"), report = found.progress;
         const ending = state === "done" ? this.resultIn(found) : {};
-        return {
+        const status = {
             state, attempt: found.attempt, reason: ending.problem || found.reason, replacedBy: found.replaced_by ?? "",
             enqueuedAt: dateIn(found.enqueue_time), dueAt: dateIn(found.due_time), endedAt: dateIn(found.end_time),
             progress: report && { done: exact(report.done), total: exact(report.total), note: report.note },
             result: ending.result,
         };
+        const get = () => {
+            throw lost(this.idOf(task), ending.problem);
+        };
+        return ending.problem ? Object.defineProperty(status, "result", { get, enumerable: false }) : status;
     }
     async cancel(tasks) {
         return this.client.calls.track(this.cancelAll((Array.isArray(tasks) ? tasks : [tasks]).map((task) => this.idOf(task))));
@@ -127,6 +131,7 @@ export class Queue {
     }
 }
 limitArguments(Queue.prototype, { enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1 });
+const lost = (id, problem) => new ResultLost(`task ${id} is done, but: ${problem}`);
 async function unlessUnknown(call) {
     try {
         return await call;

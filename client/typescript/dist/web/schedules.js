@@ -1,6 +1,6 @@
 import { listAll, remove } from "./calls.js";
 import { dateIn, durationOf, millisecondsIn, nameOf, wordIn } from "./encoding.js";
-import { newId } from "./ids.js";
+import { FIRST_REQUEST, newId } from "./ids.js";
 import { checked, limitArguments, oneOf, TEXT, TIME } from "./options.js";
 import { checkedTask, messageOf } from "./tasks.js";
 export class Schedules {
@@ -39,7 +39,7 @@ export class Schedules {
     }
     async run(name) {
         const id = newId();
-        await this.calls.call("POST", `schedules/${nameOf("schedule", name)}:run`, { task_id: id });
+        await this.calls.call("POST", `schedules/${nameOf("schedule", name)}:run`, { task_id: id, request_id: FIRST_REQUEST });
         return id;
     }
     async delete(name) {

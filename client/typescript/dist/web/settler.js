@@ -34,20 +34,16 @@ export class Settler {
         const unbegun = [];
         for (const outcome of outcomes) {
             const [lease] = this.claim([outcome.token]);
-            if (lease && (outcome.kind === "done" || outcome.kind === "failed"))
-                this.unconfirmed.set(lease, outcome.kind);
-            if (outcome.kind === "failed")
+            if (outcome.kind === "done")
+                this.addSuccess({ id: outcome.id, token: outcome.token }, outcome);
+            else if (outcome.kind === "failed")
                 this.addFailure(lease, outcome);
             else if (!lease)
                 continue;
             else if (outcome.kind === "unbegun")
                 unbegun.push(lease);
-            else if (outcome.kind !== "done")
-                this.leases.delete(lease.token);
-            else if (outcome.next.length)
-                this.others.push(() => this.complete(lease, outcome));
             else
-                this.acks.push({ lease, result: outcome.result });
+                this.leases.delete(lease.token);
         }
         if (unbegun.length)
             this.addReturn(() => this.giveBack(unbegun));
@@ -58,6 +54,16 @@ export class Settler {
     }
     async room() {
         while (!this.stopping.aborted && (this.returns || this.acks.length + this.others.length >= UNSETTLED_MOST))
+            await this.change();
+    }
+    get isLate() {
+        for (const [{ token }, kind] of this.unconfirmed)
+            if (kind === "done" && !this.leases.has(token))
+                return true;
+        return false;
+    }
+    async afterLateAcks() {
+        while (!this.stopping.aborted && this.isLate)
             await this.change();
     }
     async finish(patience) {
@@ -78,7 +84,16 @@ export class Settler {
     claim(tokens) {
         return tokens.flatMap((token) => this.leases.get(token) ?? []).map((lease) => Object.assign(lease, { isSettling: true }));
     }
+    addSuccess(lease, outcome) {
+        this.unconfirmed.set(lease, "done");
+        if (outcome.next.length)
+            this.others.push(() => this.complete(lease, outcome));
+        else
+            this.acks.push({ lease, result: outcome.result });
+    }
     addFailure(lease, { nack, progress, unbegun }) {
+        if (lease)
+            this.unconfirmed.set(lease, "failed");
         const waiting = this.claim(unbegun);
         const send = async () => {
             if (lease)

@@ -5,7 +5,7 @@ import { millisecondsIn } from "./encoding.js";
 import { FilaError, shareAmongCopies } from "./errors.js";
 import { around, aroundEnqueue } from "./hooks.js";
 import { startKeeper } from "./keeper_link.js";
-import { sharedCells, sharedNow } from "./keeper_messages.js";
+import { sharedCells, sharedNow, STOPPED } from "./keeper_messages.js";
 import { nextTick } from "./node_clock.js";
 import { checked, countFrom, FUNCTION, limitArguments, SIGNAL, timeFrom } from "./options.js";
 import { stopPatience } from "./policy.js";
@@ -112,7 +112,7 @@ export class Worker {
         this.timers.grace = after(LAST_CHANCE, () => {
             for (const each of this.running.values()) {
                 if (each.state === "hurried")
-                    this.settle(each.attempt.returned({ reason: "the worker was stopped" }));
+                    this.settle(each.attempt.returned(STOPPED));
                 each.state = "stuck";
             }
             this.schedule();
@@ -221,20 +221,29 @@ export class Worker {
         this.running.set(token, running);
         this.owesStart = false;
         const limit = leased.time_limit && millisecondsIn(leased.time_limit);
-        if (limit && limit < 2 ** 31)
-            running.timer = after(since + limit - now(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
-        runHandler(attempt, this.handler, this.client.hooks, this.surroundings.logger).then((value) => this.finish(running, () => attempt.succeeded(value)), async (error) => {
+        if (limit && limit < 2 ** 31) {
+            running.timer = after(since + limit - now(), () => {
+                running.hasTimedOut = true;
+                this.interrupt(token, `it has timed out after ${limit / 1000} s`);
+            });
+        }
+        runHandler(attempt, this.handler, this.client.hooks, this.surroundings.logger).then((value) => this.finish(running, this.afterSuccess(running, value)), async (error) => {
             if (attempt.saving)
                 await attempt.saving;
-            this.finish(running, () => running.state === "hurried" ? attempt.returned({ reason: "the worker was stopped" }) : attempt.failed(error));
+            this.finish(running, running.state === "running" ? attempt.failed(error) : afterEnd(running));
         });
     }
-    finish(running, decide) {
+    afterSuccess(running, value) {
+        const { attempt, state, hasTimedOut } = running;
+        const counts = state === "running" || (!attempt.mayKnowItsEnd && !hasTimedOut && this.phase !== "closing");
+        return counts ? attempt.succeeded(value) : afterEnd(running);
+    }
+    finish(running, outcome) {
         cancel(running.timer);
         this.running.delete(running.token);
         this.schedule();
-        if (running.state !== "ended" && running.state !== "stuck") {
-            const outcome = decide(), group = running.attempt.group;
+        if (outcome) {
+            const group = running.attempt.group;
             if (outcome.kind === "failed" && outcome.nack.whole_group && group)
                 outcome.unbegun = this.reserve.remove((leased) => leased.group === group);
             this.settle(outcome);
@@ -257,7 +266,7 @@ export class Worker {
     }
     noteStuck(running) {
         running.state = "stuck";
-        this.surroundings.logger.warn(`fila: the handler of task ${running.attempt.id} goes on in vain; it should end once task.signal aborts`);
+        this.surroundings.logger.warn(`fila: the handler of task ${running.attempt.id} goes on without its lease; it should end once task.signal aborts`);
         if ([...this.running.values()].filter((each) => each.state === "stuck").length === this.concurrency && this.phase === "working") {
             this.beginToStop(new WorkerStuck(`all ${this.concurrency} handlers are stuck, although their attempts have ended`));
         }
@@ -265,6 +274,9 @@ export class Worker {
     }
 }
 limitArguments(Worker.prototype, { stop: 0 });
+function afterEnd({ attempt, state }) {
+    return state === "hurried" ? attempt.returned(STOPPED) : undefined;
+}
 export async function runHandler(attempt, handler, hooks, logger) {
     const outer = hooks.filter((hook) => hook.aroundHandler);
     const inner = async () => {
