@@ -11,8 +11,9 @@ public final class Producer {
     var connection = new Connection();
     var stub = QueueServiceGrpc.newBlockingStub(connection.channel);
     for (int number = 0; number < Integer.parseInt(arguments[0]); number++) {
-      // Every try has the same id, so the task is added once.
-      var task = NewTask.newBuilder().setTaskId(UUID.randomUUID().toString()).setPayload(ByteString.copyFromUtf8("task " + number));
+      // Every try has the same ids, so the task is added once.
+      var task = NewTask.newBuilder().setTaskId(UUID.randomUUID().toString()).setRequestId(UUID.randomUUID().toString())
+          .setPayload(ByteString.copyFromUtf8("task " + number));
       var request = EnqueueRequest.newBuilder().setQueue("examples").setTask(task).build();
       System.out.println(connection.retrying(() -> stub.enqueue(request)).getReceipt().getTaskId());
     }

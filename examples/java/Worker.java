@@ -29,7 +29,7 @@ public final class Worker {
     try {
       handle(task);
     } catch (RuntimeException error) {
-      var nack = NackRequest.newBuilder().setQueue(task.getQueue()).addLeases(lease).setReason(error.toString()).setBackoff(true).build();
+      var nack = NackRequest.newBuilder().setQueue(task.getQueue()).addLeases(lease).setReason(error.toString()).build();
       connection.retrying(() -> QueueServiceGrpc.newBlockingStub(connection.channel).nack(nack));
       return;
     }

@@ -13,7 +13,7 @@ def attempt(task)
   lease = {queue: task.queue, leases: [{task_id: task.task_id, lease_token: task.lease_token}]}
   handle(task)
 rescue StandardError => error
-  retrying { FILA.nack(Fila::V1::NackRequest.new(**lease, reason: error.inspect, backoff: true)) }
+  retrying { FILA.nack(Fila::V1::NackRequest.new(**lease, reason: error.inspect)) }
 else
   retrying { FILA.ack(Fila::V1::AckRequest.new(**lease)) }
 end

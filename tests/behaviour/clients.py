@@ -8,7 +8,7 @@ are in seconds.
   batch QUEUE                   adds all lines of stdin at once. Both print "TASK_ID FIRST_STATE" or "TASK_ID new"
   debounce QUEUE KEY DELAY MAX_DELAY
                                 as batch, with that replace key
-  wait QUEUE ID                 prints the task's result; a problem with it, or why the task failed, goes to stderr
+  wait QUEUE ID                 prints the task's result. Otherwise it says why on stderr, and does not exit with 0
   work QUEUE CONCURRENCY PREFETCH LEASE NEXT_QUEUE GRACE STUCK
                                 SIGTERM stops it. It exits with 0, or with 1 and the worker's error on stderr
   crowd QUEUE COUNT TIMEOUT LEASE
@@ -23,6 +23,7 @@ A handler logs "begins TASK_ID ATTEMPT", and does what the payload says:
   echo TEXT            returns the text
   sleep SECONDS        returns after that time
   hang ATTEMPTS        up to that attempt, waits until it is told to stop, and then logs "stops TASK_ID"
+  quit                 in its first attempt, does the same, but then returns as if it were done
   stuck                never returns, even if it is told to stop
   fail                 fails, and leaves the pause to the worker
   crash                throws, panics, or is killed by a signal
@@ -41,6 +42,7 @@ A handler logs "begins TASK_ID ATTEMPT", and does what the payload says:
   hasty                saves 0 to 999 without awaiting them, and snoozes for an hour
   oversize             saves 1, and then one byte too much. Fails with the error of that
   progress PAYLOAD     reports 3 of 10 with the note "last words", and then at once does PAYLOAD
+  until FILE PAYLOAD   waits until the file exists, without looking whether it should stop, and then does PAYLOAD
 """
 
 import collections
@@ -53,7 +55,7 @@ import subprocess
 
 import network
 from harness import need_go
-from stage import wait_until
+from stage import Process, wait_until
 
 DRIVERS = pathlib.Path(__file__).resolve().parent / "drivers"
 TOP = DRIVERS.parents[2]
@@ -139,9 +141,12 @@ class Library:
         process = self._start(servers, "debounce", queue, key, delay, max_delay)
         return Producer(process, self._receipt).add_last(payloads)
 
+    def waiter(self, servers: str, queue: str, task_id: str, payload: str) -> Process:
+        return self._start(servers, "wait", queue, task_id)
+
     def wait(self, servers, queue, task_id, payload):
         """Returns the result, and what the client said about it."""
-        process = self._start(servers, "wait", queue, task_id)
+        process = self.waiter(servers, queue, task_id, payload)
         process.finish()
         return process.output(), process.log()
 
@@ -185,10 +190,8 @@ class Command(Library):
         process = self._start(servers, "enqueue", "--json", "--queue", queue, *options)
         return Producer(process, self._receipt).add_last(payloads)
 
-    def wait(self, servers, queue, task_id, payload):
-        process = self._start(servers, "enqueue", "--wait", "--queue", queue, "--task-id", task_id, payload)
-        process.finish()
-        return process.output(), process.log()
+    def waiter(self, servers: str, queue: str, task_id: str, payload: str) -> Process:
+        return self._start(servers, "enqueue", "--wait", "--queue", queue, "--task-id", task_id, payload)
 
     def worker(self, servers, queue, concurrency="", prefetch="", lease="", next_queue="", grace="", stuck=""):
         self.environment["HANDLER"] = str(DRIVERS / "handler.sh")

@@ -103,10 +103,11 @@ def a_time_limit_kills_a_program_under(stage, _, wrapper):
 
 
 @scenario(without=NO_COMMANDS)
-def people_read_that_a_duplicate_will_not_run(stage, _):
+def people_read_whether_a_task_is_a_duplicate(stage, _):
     queue = Queue(stage.shared_node, stage.queue)
     queue.add(kept="x", gone="x")
     queue.cancel("gone")
-    for task, note in ("kept", " was added before and is ready\n"), ("gone", ": Nothing was added: "):
-        again = run(stage, queue.node.address, "enqueue", "--queue", queue.name, "--task-id", task, "x")
-        assert again.output().endswith(" duplicate\n") and f"task {task}{note}" in again.log()
+    kept, gone = (run(stage, queue.node.address, "enqueue", "--queue", queue.name, "--task-id", task, "x")
+                  for task in ("kept", "gone"))
+    assert kept.output().endswith(" duplicate\n") and "task kept was added before and is ready\n" in kept.log()
+    assert "duplicate" not in gone.output() and queue.state("gone") == "READY"

@@ -21,8 +21,8 @@ def a_duplicate_says_what_became_of_the_first_task(stage, client):
     queue.cancel("cancelled")
     for state in "ready", "leased", "delayed", "done", "dead", "cancelled", "new":
         receipt = client.enqueue(queue.node.address, queue.name, "x", task_id=state)
-        assert receipt == (state, state), receipt
-    assert queue.count("ready") == 2
+        assert receipt == (state, "new" if state in ("dead", "cancelled") else state), receipt
+    assert (queue.count("ready"), queue.count("dead")) == (4, 0)
 
 
 @scenario()

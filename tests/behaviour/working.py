@@ -227,7 +227,7 @@ def the_queue_caps_the_pauses(stage, client):
     queue = Queue(stage.shared_node, stage.queue, retry_delay_max="100s")
     queue.add(failing="fail")
     for _ in range(15):
-        queue.call("/tasks:nack", {"leases": queue.lease_all()})
+        queue.call("/tasks:nack", {"leases": queue.lease_all(), "delay": "0s"})
     client.worker(queue.node.address, queue.name)
     assert 100 - PRECISION <= pause_of(queue, "failing") <= 125 + PRECISION
 
@@ -257,7 +257,7 @@ def later_pauses_span_an_hour_and_differ(stage, client):
         if attempt >= 11:
             queue.add(**{f"{attempt}-{copy}": "fail" for copy in range(4)})
         if attempt > 1:
-            queue.call("/tasks:nack", {"leases": queue.lease_all()})
+            queue.call("/tasks:nack", {"leases": queue.lease_all(), "delay": "0s"})
     client.worker(queue.node.address, queue.name, concurrency=4)
     factors = {(attempt, copy): pause_of(queue, f"{attempt}-{copy}") / min(0.1 * 2 ** (attempt - 1), RETRY_PAUSE_MAX)
                for attempt in range(11, 20) for copy in range(4)}

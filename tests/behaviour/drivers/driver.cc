@@ -120,6 +120,10 @@ struct Attempt {
   Verdict Do(absl::string_view payload) const {
     if (absl::ConsumePrefix(&payload, "progress ")) Report(3, 10, "last words");
     std::vector<std::string> words = absl::StrSplit(payload, ' ');
+    if (words[0] == "until") {
+      while (access(words[1].c_str(), F_OK) != 0) WorkFor(std::chrono::milliseconds(50), {});
+      words.erase(words.begin(), words.begin() + 2);
+    }
     words.resize(4);
     const std::string& verb = words[0];
     if (verb == "echo") return Verdict::Done(words[1]);

@@ -71,7 +71,18 @@ func handler(nextQueue string) fila.Handler {
 			task.Progress(3, 10, "last words")
 			words = words[1:]
 		}
+		if words[0] == "until" {
+			for _, err := os.Stat(words[1]); err != nil; _, err = os.Stat(words[1]) {
+				time.Sleep(50 * time.Millisecond)
+			}
+			words = words[2:]
+		}
 		switch words[0] {
+		case "quit":
+			if task.Attempt == 1 {
+				<-ctx.Done()
+				log.Println("stops", task.ID)
+			}
 		case "steps":
 			return steps(ctx, task, words[1], words[2])
 		case "oversize":

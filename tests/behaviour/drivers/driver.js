@@ -3,6 +3,7 @@
 "use strict";
 
 const {once} = require("node:events");
+const {existsSync} = require("node:fs");
 const {createInterface} = require("node:readline");
 const {setTimeout: sleep} = require("node:timers/promises");
 
@@ -62,6 +63,11 @@ function actionsOf(task, nextQueue) {
     echo: (text) => text,
     sleep: (seconds) => sleep(milliseconds(seconds)),
     hang: (attempts) => task.attempt <= Number(attempts) ? hang(task) : undefined,
+    quit: () => task.attempt === 1 ? hang(task).catch(() => undefined) : undefined,
+    async until(file, verb, ...rest) {
+      while (!existsSync(file)) await sleep(50);
+      return this[verb](...rest);
+    },
     stuck: () => new Promise(() => undefined),
     fail: () => fail(new Error("failed")),
     crash: () => fail(new TypeError("crashed")),

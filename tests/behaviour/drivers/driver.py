@@ -8,6 +8,7 @@ import concurrent.futures
 import contextlib
 import functools
 import itertools
+import os
 import sys
 import time
 
@@ -47,7 +48,7 @@ def report(task):
 
 
 def payload_of(task):
-    return task.text.removeprefix("progress ")
+    return task.text.split(" ", 2)[2] if task.text.startswith("until ") else task.text.removeprefix("progress ")
 
 
 def begin(task):
@@ -56,6 +57,8 @@ def begin(task):
     if task.text.startswith("progress "):
         task.progress(3, 10, "last words")
     verb, _, number = payload_of(task).partition(" ")
+    if verb == "quit":
+        return 3600 if task.attempt == 1 else 0
     if verb == "report":
         THREADS.submit(report, task)
         return 3600
@@ -120,8 +123,14 @@ async def resume(task):
     raise RuntimeError("failed") if end == "fail" else fila.Later(0)
 
 
+def pass_gate(task: fila.Task) -> None:
+    while task.text.startswith("until ") and not os.path.exists(task.text.split()[1]):
+        time.sleep(0.05)
+
+
 def handle_on_thread(task):
     end = time.monotonic() + begin(task)
+    pass_gate(task)
     if task.text.startswith(("steps", "oversize")):
         return asyncio.run(resume(task))
     while payload_of(task) == "stuck":
@@ -129,6 +138,8 @@ def handle_on_thread(task):
     while time.monotonic() < end:
         if task.lease_lost:
             log(f"stops {task.id}")
+            if task.text == "quit":
+                return None
             raise RuntimeError("stopped")
         time.sleep(0.05)
     return outcome(task)
@@ -136,6 +147,9 @@ def handle_on_thread(task):
 
 async def handle_in_loop(task):
     seconds = begin(task)
+    if task.text.startswith("until "):
+        pass_gate(task)  # it blocks the loop, because at an await it would be cancelled
+        return outcome(task)
     if task.text.startswith(("steps", "oversize", "hasty")):
         return await resume(task)
     while payload_of(task) == "stuck":
@@ -145,7 +159,8 @@ async def handle_in_loop(task):
         await asyncio.sleep(seconds)
     except asyncio.CancelledError:
         log(f"stops {task.id}")
-        raise
+        if task.text != "quit":
+            raise
     return outcome(task)
 
 
@@ -202,9 +217,7 @@ async def main():
         for receipt in await call(client.enqueue_many, QUEUE, sys.stdin.read().splitlines()):
             show_receipt(receipt)
     elif COMMAND == "wait":
-        result = await call(client.wait, fila.Receipt(QUEUE, MORE[0]))
-        show(result.text)
-        log(result.problem)
+        show((await call(client.wait, fila.Receipt(QUEUE, MORE[0]))).text)
     elif COMMAND == "work":
         await work(client, *MORE)
     elif COMMAND == "set":

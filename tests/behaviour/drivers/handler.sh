@@ -1,6 +1,6 @@
 #!/bin/sh
 # The handler of `fila work --exec` in the behaviour suite. ../clients.py says what the payloads mean.
-read -r verb first second third _
+read -r verb first second third fourth _
 if [ "$verb" = progress ]; then
   echo "3/10 last words" >"$FILA_PROGRESS"
   verb=$first first=$second second=$third
@@ -8,6 +8,10 @@ fi
 hangs() { [ "$verb" = report ] || { [ "$verb" = hang ] && [ "$FILA_ATTEMPT" -le "$first" ]; }; }
 ! hangs || echo "hangs $FILA_TASK_ID in process $$" >&2
 echo "begins $FILA_TASK_ID $FILA_ATTEMPT" >&2
+if [ "$verb" = until ]; then
+  until [ -e "$first" ]; do sleep 0.05; done
+  verb=$second first=$third second=$fourth
+fi
 letters() { head -c "$1" /dev/zero | tr '\0' x; }
 report() {
   note=$(letters 1000 | sed 's/x/€/g') count=0
