@@ -23,7 +23,7 @@ A handler logs "begins TASK_ID ATTEMPT", and does what the payload says:
   echo TEXT            returns the text
   sleep SECONDS        returns after that time
   hang ATTEMPTS        up to that attempt, waits until it is told to stop, and then logs "stops TASK_ID"
-  quit                 in its first attempt, does the same, but then returns as if it were done
+  quit                 does the same in its first attempt, but then returns as if it were done
   stuck                never returns, even if it is told to stop
   fail                 fails, and leaves the pause to the worker
   crash                throws, panics, or is killed by a signal

@@ -128,15 +128,16 @@ def a_handler_that_outlasts_its_lost_lease_still_sends_its(stage: Stage, client:
 @scenario(without=KILLS_COMMANDS | {"cpp": "a handler says that it is done, so it can't do that by just returning"})
 def a_handler_that_returns_because_its_lease_is_lost_is_not_done(stage: Stage, client: Library) -> None:
     node, link = stage.node_behind_link()
-    queue = Queue(node, stage.queue)
+    queue = Queue(node, stage.queue, max_attempts=1)
     queue.add(half="quit")
     worker = client.worker(link.address, queue.name, lease=3)
     wait_until("the handler begins", lambda: worker.attempts("half"))
     link.lead_to(None)
     wait_until("the handler returns", lambda: worker.stopped("half"))
     link.lead_to(node.address)
-    queue.wait_for("half", "ACKED")
-    assert worker.attempts("half") == [1, 2]
+    worker.terminate()
+    assert worker.process.finish() == 0
+    queue.wait_for("half", "DEAD")
 
 
 @scenario()

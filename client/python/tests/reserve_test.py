@@ -93,16 +93,16 @@ class Workers(unittest.IsolatedAsyncioTestCase):
             begun.append((task.text, task.attempt))
             if task.text == "block":
                 until = time.monotonic() + URGENT_SECONDS
-                cluster.client.enqueue("pages", "new", replace_key="page")
-                cluster.client.call(queue_pb2.DequeueRequest(queue="pages"))  # as another worker would
+                cluster.client.enqueue("pages", "new", id="new", replace_key="page")
                 wait_until("the others are late", lambda: time.monotonic() > until)
 
         async with fila.aio.Client(cluster.servers) as client:
             run = asyncio.create_task(client.run(handle, signals=False, stuck=None))
-            await client.wait(last, 2 * PATIENCE_SECONDS)
+            for receipt in last, fila.Receipt("pages", "new"):
+                await client.wait(receipt, 2 * PATIENCE_SECONDS)
             client.stop()
             await run
-        self.assertEqual(begun, [("block", 1), ("last", 1)])
+        self.assertEqual(begun, [("block", 1), ("last", 1), ("new", 1)])
 
     async def test_take_no_more_tasks_while_their_results_pile_up(self) -> None:
         cluster = self.enterContext(Cluster(ids=(1,)))
