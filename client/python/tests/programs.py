@@ -264,7 +264,7 @@ def holds_the_gil():
 
     held = []
     with running(handle):
-        assert int(result_of("")) > held[0]
+        assert int(result_of("")) == held[0]  # its late ack counts
 
 
 def stubborn_handlers():

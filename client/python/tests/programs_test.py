@@ -84,7 +84,7 @@ class Programs(unittest.TestCase):
         self.assertRegex(log, r"queue rivals has two handlers, \S*first and \S*second")
         self.assertEqual(log.count("two handlers"), 1, log)
 
-    def test_learn_why_a_task_that_holds_the_gil_runs_again(self):
+    def test_learn_why_a_task_that_holds_the_gil_loses_its_lease(self):
         self.assertRegex(self.run_program("holds_the_gil"), r"can get their tasks.*GIL.*longer lease")
 
     def test_go_on_beside_handlers_that_ignore_a_cancel(self):

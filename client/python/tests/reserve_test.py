@@ -20,7 +20,7 @@ from fila._celery.window import Window
 from fila._handlers import Starts
 from fila._policy import URGENT_SECONDS
 from fila._reserve import FIRST_QUIET_TASKS, Reserve
-from fila.v1 import admin_pb2, queue_pb2
+from fila.v1 import admin_pb2
 
 
 class Rule(unittest.TestCase):
