@@ -517,6 +517,11 @@ int AwaitResult(const Common& common, const EnqueueSettings& settings, Console& 
   return kExitFailed;
 }
 
+// Other commands take a queue where this one takes its payload, so people type `fila enqueue mail < list.txt`.
+bool MayMeanQueue(const EnqueueSettings& settings, const Console& console) {
+  return settings.queue.empty() && IsQueueName(settings.payload) && console.in_has_data;
+}
+
 // An empty pipe may have a slow writer, or none. Then it counts only if a queue has that name.
 bool MeantAsQueue(const Common& common, const std::string& word) {
   const UnreadInput input = OwnUnreadInput();
@@ -525,19 +530,20 @@ bool MeantAsQueue(const Common& common, const std::string& word) {
   return StatsForNotes(client, word).has_value();
 }
 
-// For command lines that work, but that people type for something else.
-void NoteMisreadings(const Common& common, const EnqueueSettings& settings, const Console& console) {
-  if (settings.queue.empty() && IsQueueName(settings.payload) && console.in_has_data &&
-      MeantAsQueue(common, settings.payload)) {
-    Note(console, "stdin was not read, because ", Quoted(settings.payload),
-         " is the payload; to add its lines to that queue: fila enqueue --queue ", settings.payload);
-  }
+int FailForUnreadInput(const EnqueueSettings& settings, const Console& console, int exit_code) {
+  Note(console, "stdin was not read, because ", Quoted(settings.payload),
+       " is the payload; to add its lines to that queue: fila enqueue --queue ", settings.payload);
+  return exit_code;
 }
 
 int RunEnqueue(const Common& common, const EnqueueSettings& settings, Console& console) {
   IgnoreSigpipe();
   if (settings.source == EnqueueSettings::Source::kLines || settings.files.size() > 1) {
     return SendMany(common, settings, "", console);
+  }
+  const bool may_mean_queue = MayMeanQueue(settings, console);
+  if (may_mean_queue && MeantAsQueue(common, settings.payload)) {
+    return FailForUnreadInput(settings, console, kExitWrongUse);
   }
   auto read = settings.files.empty() ? settings.payload : PayloadOf(settings.files[0], settings.kind, console);
   if (absl::IsOutOfRange(read.status())) {
@@ -549,13 +555,12 @@ int RunEnqueue(const Common& common, const EnqueueSettings& settings, Console& c
     EnqueueSettings named = settings;
     if (named.task_id.empty()) named.task_id = MakeUuid();
     const int sent = SendOne(common, named, std::move(payload), console);
-    if (sent == kExitDone) NoteMisreadings(common, settings, console);
     return sent == kExitDone ? AwaitResult(common, named, console) : sent;
   }
   if (settings.count != 1) return SendMany(common, settings, payload, console);
   const int exit_code = SendOne(common, settings, std::move(payload), console);
-  if (exit_code == kExitDone) NoteMisreadings(common, settings, console);  // by now, a pipe has had time to fill
-  return exit_code;
+  const bool filled_since = exit_code == kExitDone && may_mean_queue && OwnUnreadInput() == UnreadInput::kBytes;
+  return filled_since ? FailForUnreadInput(settings, console, kExitFailed) : exit_code;
 }
 
 }  // namespace

@@ -168,8 +168,11 @@ class Importer {
         queue_was_full_ = false;
       }
       pending_bytes_ += saved->task.ByteSizeLong();
-      if (saved->in_fifo_group) targets_[queue_].had_fifo_groups = true;
+      const bool shows_fifo = saved->in_fifo_group && !std::exchange(targets_[queue_].had_fifo_groups, true);
       pending_.push_back({.saved = *std::move(saved), .line = input.line()});
+      if (shows_fifo) {  // before the tasks ahead of it are sent
+        if (const absl::StatusOr<bool> fifo = HasFifoGroups(targets_[queue_]); !fifo.ok()) return fifo.status();
+      }
       if (pending_.size() < kBatchTasksMax && pending_bytes_ < kBatchBytes && !input.Drained()) continue;
       if (absl::Status sent = Flush(); !sent.ok()) return sent;
     }
@@ -204,10 +207,9 @@ class Importer {
       if (!target.stats_denied) target.ordered = stats.ok() && stats->settings().ordered_groups();
     }
     if (target.had_fifo_groups && !target.ordered.value_or(true)) {
-      progress_.Say(absl::StrCat("the saved tasks were in FIFO groups, but queue ", queue_,
-                                 " has none; before its workers start, run: fila queue update ", queue_,
-                                 " --ordered-groups yes"));
-      target.ordered = true;
+      return absl::FailedPreconditionError(
+          absl::StrCat("the saved tasks were in FIFO groups, and would lose their order in queue ", queue_,
+                       "; create or update that queue with --ordered-groups yes, then repeat the import"));
     }
     return target.ordered.value_or(target.had_fifo_groups);
   }

@@ -127,8 +127,10 @@ class Import(unittest.TestCase):
         self.assertEqual(self.cluster.fila("work", "--queue", "mail", "--exec", "xargs"), "hello\n")
         self.assertEqual(self.check(lines(retry), "--queue", "fair", added=1), "")
         self.assertEqual(self.tasks("fair")["open"]["state"], "TASK_STATE_DELAYED")
-        said = self.check(lines(retry, behind), "--queue", "bare", added=2, added_without_wait=1)
-        self.assertRegex(said, r"\A.*fila queue update bare --ordered-groups yes\n\Z")
+        (self.cluster.folder / "fifo.jsonl").write_text(lines(retry, behind))
+        refused = self.cluster.run("task", "import", "--queue", "bare", self.cluster.folder / "fifo.jsonl")
+        self.assertEqual((refused.returncode, "--ordered-groups yes" in refused.stderr), (1, True), refused.stderr)
+        self.assertNotIn("bare", self.cluster.fila("queue", "list"))
 
     def test_tasks_of_a_fifo_group_that_are_due_together_become_ready_in_their_order(self):
         self.cluster.fila("queue", "create", "mail", "--ordered-groups", "yes")

@@ -52,12 +52,13 @@ class Spellings(Case):
             self.assertRegex(self.said(f"enqueue --queue ids {words}", code=2), '"--id".*--task-id.*--header source=')
         self.said("queue stats ids", code=3)
 
-    def test_unread_input_gets_a_hint_unless_it_belongs_to_the_script(self):
+    def test_unread_input_is_refused_unless_it_belongs_to_the_script(self):
         def said(script):
             return self.cluster.shell(f"seq 3 > list; {{ {script}; }} 2>&1 | grep -v ^ACK || true")
 
         for script in ("fila enqueue mail <<< one", "fila enqueue mail < list", "timeout 60 fila enqueue mail < list"):
             self.assertIn("fila enqueue --queue mail\n", said(f"{script}; true"), script)
+        self.assertEqual(self.cluster.shell("fila enqueue mail < list 2>/dev/null; echo $?"), "2\n", "nothing is added")
         for command in "fila enqueue $x", "fila enqueue --queue q $x", "timeout 60 fila enqueue $x":
             loop = f"while read x; do {command}; echo $x; done"
             self.assertEqual(said(f"{loop} < list; cat list | {loop}"), "1\n2\n3\n" * 2)
