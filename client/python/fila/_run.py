@@ -13,7 +13,7 @@ import math
 import os
 import signal
 import threading
-from typing import Any, Awaitable, Callable, Dict, Iterable, List, Optional, Sequence, Set, Tuple
+from typing import Any, Awaitable, Callable, Dict, Iterable, List, Optional, Sequence, Set
 
 from fila import _arguments, _calls, _checkpoints, _clock, _databases, _hooked, _policy, _signals
 from fila._handlers import UNBEGUN, Attempt, Handlers, Starts, forget_traceback, keeps_place
@@ -35,7 +35,6 @@ TICK_SECONDS = _policy.SHORTEST_LEASE / 6  # between looks at the leases
 TWICE_SECONDS = 0.05  # one Ctrl-C can arrive twice: from the terminal, and from a parent such as `timeout`
 
 log = logging.getLogger("fila")
-_at_work: List[Tuple[_calls.Calls, Worker]] = []  # in this process
 
 
 class Run:
@@ -46,8 +45,9 @@ class Run:
         if not workers:
             raise TypeError("run() takes functions that are decorated with @fila.worker(QUEUE)")
         self._loop = asyncio.get_running_loop()
-        self._workers = [(calls, worker_of(worker)) for worker in workers]
-        self._shifts = [_Shift(carry_out, *each, self._fail, self._out_of_places) for each in self._workers]
+        checked = [worker_of(worker) for worker in workers]
+        _refuse_rivals(checked)
+        self._shifts = [_Shift(carry_out, calls, worker, self._fail, self._out_of_places) for worker in checked]
         self._grace = None if grace is None else _arguments.seconds("grace", grace)
         self._stuck = None if stuck is None else _arguments.seconds("stuck", stuck)
         if self._stuck is not None and self._stuck <= 0:
@@ -66,9 +66,6 @@ class Run:
         self._watchdog.start()
         if self._signals:
             _signals.listen(self.on_signal)
-        for each in self._workers:
-            _warn_of_rivals(*each)
-            _at_work.append(each)
         jobs = [asyncio.ensure_future(shift.work()) for shift in self._shifts]
         for job in jobs:
             job.add_done_callback(lambda _: self._stop())
@@ -82,8 +79,6 @@ class Run:
                     self._press()
             await _clock.sleep(self._signalled_at + TWICE_SECONDS - _clock.now())
         finally:
-            for each in self._workers:
-                _at_work.remove(each)
             _signals.stop_listening(self.on_signal)
             self._watchdog.stop(self._error)
         if self._error:
@@ -146,14 +141,22 @@ class Run:
             shift.hurry()
 
 
-def _warn_of_rivals(calls: _calls.Calls, worker: Worker) -> None:
-    for other_calls, other in list(_at_work):
-        same_queue = (other.queue or "default") == (worker.queue or "default") and other_calls.servers == calls.servers
-        if same_queue and other.handler != worker.handler:
+def _code_of(handler: Callable[..., object]) -> object:
+    """Closures, partials and methods of one function do the same work."""
+    function = inspect.unwrap(getattr(handler, "func", handler))
+    return getattr(function, "__code__", type(function))
+
+
+def _refuse_rivals(workers: Sequence[Worker]) -> None:
+    """Either handler could get any task of the queue, and ack it."""
+    first: Dict[str, Worker] = {}
+    for worker in workers:
+        queue = worker.queue or "default"
+        other = first.setdefault(queue, worker)
+        if _code_of(other.handler) != _code_of(worker.handler):
             names = [getattr(each.handler, "__qualname__", type(each.handler).__name__) for each in (other, worker)]
-            log.warning("queue %s has two handlers, %s and %s, and either can get any task; give each its own queue",
-                        worker.queue or "default", *names)
-            return
+            raise ValueError(f"queue {queue} has two handlers, {names[0]} and {names[1]}, and either could get any "
+                             "task; give each its own queue")
 
 
 def _counts_late(task: Task, value: object) -> bool:

@@ -250,8 +250,12 @@ def rivals():
     def second(task):
         return task.text
 
-    with running(fila.worker(QUEUE)(first), fila.worker(QUEUE)(first), fila.worker(QUEUE)(second)):
+    with running(fila.worker(QUEUE)(first), fila.worker(QUEUE)(functools.partial(first))):
         result_of("")
+    try:
+        fila.Client().run(fila.worker(QUEUE)(first), fila.worker(QUEUE)(second))
+    except ValueError as error:
+        print(error, file=sys.stderr)
 
 
 def holds_the_gil():

@@ -79,7 +79,7 @@ class Programs(unittest.TestCase):
         self.assertNotIn("Traceback", self.run_program("greenlets"))
         self.assertNotIn("Traceback", self.run_program("greenlets_and_real_threads"))
 
-    def test_are_warned_about_two_handlers_for_one_queue(self):
+    def test_can_not_run_two_handlers_for_one_queue(self):
         log = self.run_program("rivals")
         self.assertRegex(log, r"queue rivals has two handlers, \S*first and \S*second")
         self.assertEqual(log.count("two handlers"), 1, log)

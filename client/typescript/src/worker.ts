@@ -69,8 +69,6 @@ interface Running {
   state: "running" | "hurried" | "ended" | "stuck";
 }
 
-const atWork = new Map<Worker, string>();  // with the queue and addresses of each
-
 export class Worker {
   /**
    * Resolves when it has stopped. Rejects if the cluster refuses it, if it stops without delivering its acks, or with WorkerStuck.
@@ -104,6 +102,7 @@ export class Worker {
     if (typeof handler !== "function" || /Generator/.test(handler.constructor.name)) throw new TypeError("the handler must be a function, and no generator");
     this.options = checked("a worker", options, OPTIONS);
     if (client.isClosed) throw closed();
+    this.refuseRivals(name);
     const {concurrency = 1, lease, prefetch, stuck = 30_000, backoff, signal} = this.options;
     [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(prefetch, concurrency)];
     const {logger, warnOnce, timeout} = client.calls;
@@ -113,7 +112,6 @@ export class Worker {
     };
     this.done = new Promise((resolve, reject) => this.end = () => {
       client.workers.delete(this);
-      atWork.delete(this);
       signal?.removeEventListener("abort", this.onAbort);
       for (const timer of [...Object.values(this.timers), ...[...this.running.values()].map((each) => each.timer)]) cancel(timer);
       return this.error ? reject(this.error) : resolve();
@@ -124,7 +122,6 @@ export class Worker {
       this.end();
     });
     client.workers.add(this);
-    this.warnOfRivals();
     signal?.addEventListener("abort", this.onAbort);
     if (signal?.aborted) this.beginToStop();
     this.schedule();
@@ -136,12 +133,12 @@ export class Worker {
     return this.done;
   }
 
-  private warnOfRivals(): void {
-    const {queue, logger} = this.surroundings, place = [queue, ...[...this.client.connection.urls].sort()].join(" ");
-    const handlers = new Set([...atWork].filter(([other, at]) => at === place && other.phase === "working").map(([other]) => other.handler));
-    atWork.set(this, place);
-    if (handlers.size !== 1 || handlers.has(this.handler)) return;
-    logger.warn(`fila: queue ${queue} has two handlers, and either can get any task; give each its own queue`);
+  /** Either handler could get any task of the queue, and ack it. Closures of one function have the same text. */
+  private refuseRivals(queue: string): void {
+    for (const other of this.client.workers) {
+      if (other.phase !== "working" || other.surroundings.queue !== queue || String(other.handler) === String(this.handler)) continue;
+      throw new TypeError(`queue ${queue} has two handlers, and either could get any task; give each its own queue`);
+    }
   }
 
   private beginToStop(error?: Error): void {

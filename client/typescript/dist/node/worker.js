@@ -31,7 +31,6 @@ class WorkerStuck extends Error {
 }
 exports.WorkerStuck = WorkerStuck;
 (0, errors_js_1.shareAmongCopies)({ WorkerStuck });
-const atWork = new Map(); // with the queue and addresses of each
 class Worker {
     /** @internal */
     constructor(client, { name, format }, handler, options) {
@@ -55,6 +54,7 @@ class Worker {
         this.options = (0, options_js_1.checked)("a worker", options, OPTIONS);
         if (client.isClosed)
             throw (0, cluster_js_1.closed)();
+        this.refuseRivals(name);
         const { concurrency = 1, lease, prefetch, stuck = 30000, backoff, signal } = this.options;
         [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new reserve_js_1.Reserve(prefetch, concurrency)];
         const { logger, warnOnce, timeout } = client.calls;
@@ -64,7 +64,6 @@ class Worker {
         };
         this.done = new Promise((resolve, reject) => this.end = () => {
             client.workers.delete(this);
-            atWork.delete(this);
             signal?.removeEventListener("abort", this.onAbort);
             for (const timer of [...Object.values(this.timers), ...[...this.running.values()].map((each) => each.timer)])
                 (0, timers_js_1.cancel)(timer);
@@ -77,7 +76,6 @@ class Worker {
             this.end();
         });
         client.workers.add(this);
-        this.warnOfRivals();
         signal?.addEventListener("abort", this.onAbort);
         if (signal?.aborted)
             this.beginToStop();
@@ -88,13 +86,13 @@ class Worker {
         this.beginToStop();
         return this.done;
     }
-    warnOfRivals() {
-        const { queue, logger } = this.surroundings, place = [queue, ...[...this.client.connection.urls].sort()].join(" ");
-        const handlers = new Set([...atWork].filter(([other, at]) => at === place && other.phase === "working").map(([other]) => other.handler));
-        atWork.set(this, place);
-        if (handlers.size !== 1 || handlers.has(this.handler))
-            return;
-        logger.warn(`fila: queue ${queue} has two handlers, and either can get any task; give each its own queue`);
+    /** Either handler could get any task of the queue, and ack it. Closures of one function have the same text. */
+    refuseRivals(queue) {
+        for (const other of this.client.workers) {
+            if (other.phase !== "working" || other.surroundings.queue !== queue || String(other.handler) === String(this.handler))
+                continue;
+            throw new TypeError(`queue ${queue} has two handlers, and either could get any task; give each its own queue`);
+        }
     }
     beginToStop(error) {
         if (error && !this.error)

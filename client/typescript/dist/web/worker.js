@@ -25,7 +25,6 @@ export class WorkerStuck extends Error {
     }
 }
 shareAmongCopies({ WorkerStuck });
-const atWork = new Map();
 export class Worker {
     constructor(client, { name, format }, handler, options) {
         this.client = client;
@@ -47,6 +46,7 @@ export class Worker {
         this.options = checked("a worker", options, OPTIONS);
         if (client.isClosed)
             throw closed();
+        this.refuseRivals(name);
         const { concurrency = 1, lease, prefetch, stuck = 30000, backoff, signal } = this.options;
         [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(prefetch, concurrency)];
         const { logger, warnOnce, timeout } = client.calls;
@@ -56,7 +56,6 @@ export class Worker {
         };
         this.done = new Promise((resolve, reject) => this.end = () => {
             client.workers.delete(this);
-            atWork.delete(this);
             signal?.removeEventListener("abort", this.onAbort);
             for (const timer of [...Object.values(this.timers), ...[...this.running.values()].map((each) => each.timer)])
                 cancel(timer);
@@ -69,7 +68,6 @@ export class Worker {
             this.end();
         });
         client.workers.add(this);
-        this.warnOfRivals();
         signal?.addEventListener("abort", this.onAbort);
         if (signal?.aborted)
             this.beginToStop();
@@ -79,13 +77,12 @@ export class Worker {
         this.beginToStop();
         return this.done;
     }
-    warnOfRivals() {
-        const { queue, logger } = this.surroundings, place = [queue, ...[...this.client.connection.urls].sort()].join(" ");
-        const handlers = new Set([...atWork].filter(([other, at]) => at === place && other.phase === "working").map(([other]) => other.handler));
-        atWork.set(this, place);
-        if (handlers.size !== 1 || handlers.has(this.handler))
-            return;
-        logger.warn(`fila: queue ${queue} has two handlers, and either can get any task; give each its own queue`);
+    refuseRivals(queue) {
+        for (const other of this.client.workers) {
+            if (other.phase !== "working" || other.surroundings.queue !== queue || String(other.handler) === String(this.handler))
+                continue;
+            throw new TypeError(`queue ${queue} has two handlers, and either could get any task; give each its own queue`);
+        }
     }
     beginToStop(error) {
         if (error && !this.error)
