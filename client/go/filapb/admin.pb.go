@@ -262,9 +262,9 @@ const (
 	// A dead letter: it has used up its queue's max_attempts, was rejected, or was not delivered before its ttl ended. It
 	// waits for RedriveTasks.
 	TaskState_TASK_STATE_DEAD TaskState = 5
-	// Cancelled. Like a finished task, it keeps its id until the dedup window ends.
+	// Cancelled. It is remembered until the dedup window ends, or a new task takes its id.
 	TaskState_TASK_STATE_CANCELLED TaskState = 6
-	// Never sent. In a filter, it chooses the dead letters with the filter's `cause`.
+	// Never sent. In a filter with a `cause`, it means the same as TASK_STATE_DEAD.
 	TaskState_TASK_STATE_DEAD_OF_CAUSE TaskState = 7
 	// Never sent. In a filter, it chooses the retries: delayed, ready or leased tasks that have failed since they were
 	// added or redriven, and are not snoozed.
@@ -403,7 +403,7 @@ type QueueSettings struct {
 	RetryDelayMax *durationpb.Duration `protobuf:"bytes,9,opt,name=retry_delay_max,json=retryDelayMax,proto3" json:"retry_delay_max,omitempty"`
 	// How long the ids of finished tasks are remembered: 1s to 7 days. 0 or absent: the node's dedup_window.
 	DedupWindow *durationpb.Duration `protobuf:"bytes,4,opt,name=dedup_window,json=dedupWindow,proto3" json:"dedup_window,omitempty"`
-	// The ttl of tasks that have none: 1s to 366 days. 0: they never expire.
+	// The ttl of tasks that have none, counted from when each is first due: 1s to 366 days. 0: they never expire.
 	DefaultTtl *durationpb.Duration `protobuf:"bytes,5,opt,name=default_ttl,json=defaultTtl,proto3" json:"default_ttl,omitempty"`
 	// What happens to tasks that were not delivered in time.
 	ExpiredTasks ExpiredTasks `protobuf:"varint,6,opt,name=expired_tasks,json=expiredTasks,proto3,enum=fila.v1.ExpiredTasks" json:"expired_tasks,omitempty"`
@@ -783,7 +783,7 @@ type UpdateQueueRequest struct {
 	// default. If this is empty, the call changes those that are present in `settings`.
 	UpdateMask *fieldmaskpb.FieldMask `protobuf:"bytes,3,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	// default_ttl and dead_letter_retention, if this call sets them, also apply to the tasks that are in the queue. They
-	// count from when a task was added, or died, so tasks can expire at once. A task with a ttl of its own keeps it. In a
+	// count from when a task was first due, or died, so tasks can expire at once. A task with a ttl of its own keeps it. In a
 	// large queue, this goes on after the call, for up to 25,000 tasks per second.
 	ApplyToExisting bool `protobuf:"varint,4,opt,name=apply_to_existing,json=applyToExisting,proto3" json:"apply_to_existing,omitempty"`
 	unknownFields   protoimpl.UnknownFields
@@ -2947,7 +2947,7 @@ func (x *GetTaskStatusResponse) GetIndex() uint64 {
 type TaskFilter struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its state is one of these. Without any, it has not ended. ACKED and CANCELLED choose from the history, only in
-	// ListTasks and EraseTasks, and can't be mixed with other states. Neither can DEAD_OF_CAUSE or RETRYING.
+	// ListTasks and EraseTasks, and can't be mixed with other states. Neither can RETRYING.
 	States []TaskState `protobuf:"varint,1,rep,packed,name=states,proto3,enum=fila.v1.TaskState" json:"states,omitempty"`
 	// It has these headers, among others. Up to 64.
 	Headers map[string]string `protobuf:"bytes,2,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
@@ -2962,7 +2962,7 @@ type TaskFilter struct {
 	// It is in this group. In the history, only that group's tasks are read.
 	Group string `protobuf:"bytes,7,opt,name=group,proto3" json:"group,omitempty"`
 	// The `id` of a Cause, which chooses the dead letters that ListCauses counted. Its `kind` also chooses those that died
-	// of it later. `states` must be TASK_STATE_DEAD_OF_CAUSE, or TASK_STATE_RETRYING for the retries with this cause.
+	// of it later. `states` must be empty or TASK_STATE_DEAD, or TASK_STATE_RETRYING for the retries with this cause.
 	Cause string `protobuf:"bytes,8,opt,name=cause,proto3" json:"cause,omitempty"`
 	// Only for the history, dead letters and retries: it ended, died or last failed at this time or later.
 	EndedFrom *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=ended_from,json=endedFrom,proto3" json:"ended_from,omitempty"`
@@ -5050,19 +5050,20 @@ func (x *RunTasksResponse) GetIndex() uint64 {
 	return 0
 }
 
-// Returns dead letters to their queue.
+// Returns dead letters to their queue. It needs task_ids, a filter or max_tasks, or gets INVALID_ARGUMENT
+// (SELECTION_EMPTY).
 type RedriveTasksRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty means "default".
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// Up to 1,000 ids. If empty, the oldest dead letters are redriven.
+	// Up to 1,000 ids. Without any, the oldest dead letters that match the filter are redriven.
 	TaskIds []string `protobuf:"bytes,2,rep,name=task_ids,json=taskIds,proto3" json:"task_ids,omitempty"`
 	// Without task_ids: the maximum number of tasks, 1-1,000; 0 means 1,000. With task_ids it must be 0.
 	MaxTasks uint32 `protobuf:"varint,3,opt,name=max_tasks,json=maxTasks,proto3" json:"max_tasks,omitempty"`
 	// Makes it safe to repeat this request: for 10 minutes, a repeat with the same request_id gets the first response and
 	// does nothing more. Up to 128 bytes without control characters. If empty, each call is a new request.
 	RequestId string `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Only tasks that match this. Its states must be empty, or TASK_STATE_DEAD_OF_CAUSE.
+	// Only tasks that match this; an empty filter matches all. Its states must be empty or TASK_STATE_DEAD.
 	Filter *TaskFilter `protobuf:"bytes,5,opt,name=filter,proto3" json:"filter,omitempty"`
 	// With a filter or dry_run, and without task_ids: empty, or the next_page_token of the previous response.
 	PageToken string `protobuf:"bytes,6,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`

@@ -79,7 +79,6 @@ bool WorkFor(std::chrono::milliseconds duration, const std::stop_token& stop) {
 // A handler at work on one task.
 struct Attempt {
   const v1::LeasedTask& task;
-  const std::stop_token& stop;
   const fila::client::Attempt& given;
   Worker& worker;
   const std::string& next_queue;
@@ -93,14 +92,15 @@ struct Attempt {
   }
 
   Verdict Hang() const {
-    WorkFor(std::chrono::hours(1), stop);
+    WorkFor(std::chrono::hours(1), given.stop_token());
     Log(absl::StrCat("stops ", task.task_id()));
     return Verdict::Retry("stopped");
   }
 
   Verdict ReportAndHang() const {
     const std::string note = absl::StrJoin(std::vector<std::string>(1000, "€"), "");
-    for (uint64_t done = 1; WorkFor(std::chrono::milliseconds(10), stop); ++done) Report(done, 1'000'000, note);
+    for (uint64_t done = 1; WorkFor(std::chrono::milliseconds(10), given.stop_token()); ++done)
+      Report(done, 1'000'000, note);
     return Hang();
   }
 
@@ -113,7 +113,7 @@ struct Attempt {
     const std::string next = absl::StrCat(std::stoi("0" + task.checkpoint()) + 1);
     if (!given.SaveCheckpoint("0").ok() || !given.SaveCheckpoint(next).ok()) return Verdict::Retry("not saved");
     Log(absl::StrCat("saves ", task.task_id(), " ", next));
-    while (end == "stop" && !given.worker_stopping()) WorkFor(std::chrono::milliseconds(50), stop);
+    while (end == "stop" && !given.worker_stopping()) WorkFor(std::chrono::milliseconds(50), given.stop_token());
     return end == "fail" ? Verdict::Retry("failed") : Verdict::Snooze(absl::ZeroDuration());
   }
 
@@ -151,7 +151,7 @@ struct Attempt {
       return snooze;
     }
     if (verb == "result") return Verdict::Done(std::string(number, 'x'));
-    if (verb == "sleep") WorkFor(std::chrono::seconds(number), stop);
+    if (verb == "sleep") WorkFor(std::chrono::seconds(number), given.stop_token());
     if (verb == "hang" && task.attempt() <= number) return Hang();
     v1::EnqueueRequest next;
     if (verb == "then") {
@@ -191,7 +191,7 @@ sigset_t Sigterm() {
   const auto handle = [&, self = started.get_future().share()](const v1::LeasedTask& task,
                                                                const fila::client::Attempt& given) {
     Log(absl::StrCat("begins ", task.task_id(), " ", task.attempt()));
-    return Attempt{task, given.stop_token(), given, *self.get(), next_queue}.Do(task.payload());
+    return Attempt{task, given, *self.get(), next_queue}.Do(task.payload());
   };
   Worker worker(client, options, handle, nullptr);
   started.set_value(&worker);
@@ -310,9 +310,7 @@ void Run(const std::string& command, const std::string& queue, std::vector<std::
     if (!more[2].empty()) task.mutable_max_delay()->set_seconds(std::stoi(more[2]));
     EnqueueAll(client, queue, task);
   } else if (command == "wait") {
-    const v1::WaitTaskResponse response = WaitFor(client, queue, more[0]);
-    std::cout << response.result();
-    Log(response.result_problem() + response.reason());
+    std::cout << Must(client.WaitUntilDone(queue, more[0])).result();
   } else if (command == "work") {
     SetIfGiven(settings.parallelism, more[0]);
     SetIfGiven(settings.prefetch, more[1]);
