@@ -116,8 +116,8 @@ func (r *run) call(ctx context.Context, task attempt, ended chan<- outcome) {
 			got.failure.StackTrace = crashTrace(got.failure.Reason)
 		}
 		got.told = context.Cause(ctx)
-		// It may have left its work unfinished. After a time limit, the cluster itself refuses the ack.
-		if got.failure == nil && got.told != nil && got.told != ErrTimedOut && mayKnow.Load() {
+		// It may have left its work unfinished.
+		if got.failure == nil && got.told != nil && mayKnow.Load() {
 			got.failure = nackFor(got.told)
 		}
 		ended <- got

@@ -218,10 +218,12 @@ void QueueOracle::HandleDue(int64_t now_us, int64_t expire_before_us) {
     return over;
   });
   for (auto& [id, task] : tasks_) {
-    ExpireIfLate(&task);
+    if (task.replace_key.empty()) ExpireIfLate(&task);
     const bool is_due = std::max(task.deadline_us, lease_floor_us_) <= now_us && task.deadline_us < expire_before_us;
     if (task.state == Task::State::kLeased && is_due) EndInSilence(&task);
   }
+  FollowHolds();  // first, because a task that is held gets more time
+  for (auto& [id, task] : tasks_) ExpireIfLate(&task);
   LetQueuesGo();
   ForgetSets(overdue);
   FinishSets();
@@ -238,6 +240,7 @@ void QueueOracle::ExpireIfLate(Task* task) {
   if (task->state != Task::State::kReady || task->expires_us == 0 || task->expires_us > now_.cluster_time_us) return;
   if (queues_.at(task->queue).drop_expired) return Remove(task);
   SetState(task, Task::State::kDead);
+  if (task->snoozed) task->takes_late_ack = false;
   task->expires_us = 0;
   ++deaths_;
 }
@@ -403,12 +406,20 @@ void QueueOracle::OnAdded(const storage::v1::EnqueueCommand& command, int positi
   const bool was_refused = call != 0 && refusal != refused_.end() && refusal->second.remembered && RemembersRefusals();
   Require(!queues_.at(command.queue()).enqueues_paused && !was_refused, kPaused, "task ", added.task_id(), " is added");
   Require(!LacksRoom(command, position, position + 1), kFull, "task ", added.task_id(), " is added");
-  if (use.kind == IdUse::Kind::kReuse) FreeId(name);
   const bool redrives = use.kind == IdUse::Kind::kRedrive;
+  const Task* waiting = FindReplaceable(command.queue(), ReplaceKeyOf(added));
+  const bool was_brought_back = waiting != nullptr && waiting->brought_back;
+  if (use.kind == IdUse::Kind::kReuse) FreeId(name);
   Task& task = redrives ? tasks_.at(name) : Admit(command.queue(), added);
   if (redrives) RedriveByEnqueue(added, &task);
+  if (use.kind != IdUse::Kind::kNew && waiting != nullptr && waiting->state == Task::State::kEnded) {
+    Task& replaced = tasks_.at(KeyOf(waiting->queue, waiting->id));
+    replaced.displaced = !was_brought_back;
+    replaced.brought_back = was_brought_back;
+  }
   task.call = call;
   task.position = position;
+  task.brought_back |= use.kind == IdUse::Kind::kReuse && !task.replace_key.empty();
   if (apply_version_ >= queue::kApplyVersionOfReusedIds) task.request = added.request();
   if (!redrives) Join(added.set(), &task);
 }
@@ -426,10 +437,13 @@ void QueueOracle::OnDuplicate(const storage::v1::TaskToAdd& added, int position,
           added.task_id(), " was added by call #", use.added->call, ", but call #", call,
           repeated ? " hears that another call did it" : " hears that it did so itself");
   if (repeated) return;
-  Require(exception.first_state() == StateOf(*first), kTruth, "the duplicate of task ", added.task_id(),
+  // FollowHolds has not seen a task that this command has added.
+  const bool is_held = exception.first_state() == storage::v1::TASK_STATE_DELAYED && first->index == now_.index &&
+                       HasRunningTwin(*first);
+  Require(exception.first_state() == StateOf(*first) || is_held, kTruth, "the duplicate of task ", added.task_id(),
           " reports the state ", exception.first_state());
   Require(!IsOutside(added.set(), *first), kTruth, "its set does not wait for task ", added.task_id());
-  if (!use.is_retry) RememberCall(added.request(), *first);
+  if (!use.is_retry) RememberCall(added.request(), *first, 0);
 }
 
 void QueueOracle::OnRefused(const storage::v1::EnqueueCommand& command, int position, Ticket call, const IdUse& use,
@@ -607,8 +621,17 @@ QueueOracle::Task* QueueOracle::FindLeased(const std::string& queue, const stora
 
 QueueOracle::Task* QueueOracle::FindAcked(const std::string& queue, const storage::v1::Lease& lease) {
   const auto found = tasks_.find(KeyOf(queue, lease.task_id()));
-  if (found == tasks_.end() || !found->second.takes_late_ack) return FindLeased(queue, lease);
+  if (found == tasks_.end() || found->second.state == Task::State::kEnded) return nullptr;
   Task& task = found->second;
+  const int64_t now_us = now_.cluster_time_us;
+  const int64_t limit_us = task.time_limit_us != 0 ? task.time_limit_us : queues_.at(queue).time_limit_us;
+  const bool past_limit = limit_us != 0 && task.leased_us + limit_us <= now_us;
+  if (!task.takes_late_ack) {
+    const bool spared =
+        std::max(task.deadline_us, lease_floor_us_) <= now_us && apply_version_ >= queue::kApplyVersionOfSparedLeases;
+    return spared && past_limit ? nullptr : FindLeased(queue, lease);
+  }
+  if (past_limit || (limit_us != 0 && task.snoozed)) return nullptr;
   if (lease.worker_id().empty()) return task.token == lease.token() ? &task : nullptr;
   return !task.snoozed && task.worker_id == lease.worker_id() ? &task : nullptr;
 }

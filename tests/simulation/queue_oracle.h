@@ -157,6 +157,8 @@ class QueueOracle {
     bool passed = false;          // the last delivery of its lane came from the other side
     std::string progress;         // of the newest lease, as text
     std::string checkpoint;
+    bool brought_back = false;    // has a key, and took the id of a cancelled task; replaced: so did its successor
+    bool displaced = false;       // replaced by a task that was brought back
     bool held = false;            // until `ready_from_us`, or until the lease of another task with its key ends
     bool takes_late_ack = false;  // its newest lease has expired or was nacked
     bool snoozed = false;         // that nack was a snooze
@@ -295,7 +297,8 @@ class QueueOracle {
   void OnRefused(const storage::v1::EnqueueCommand& command, int position, Ticket call, const IdUse& use,
                  storage::v1::EnqueueExceptionKind why);
   IdUse UseOf(const std::string& queue, const storage::v1::TaskToAdd& added, Ticket call) const;
-  void RememberCall(uint32_t call, const Task& met);
+  // For at least 10 minutes.
+  void RememberCall(uint32_t call, const Task& met, int64_t for_us);
   // Forgets the cancelled task with this name.
   void FreeId(const std::string& name);
   void RedriveByEnqueue(const storage::v1::TaskToAdd& added, Task* task);

@@ -24,29 +24,34 @@ QueueOracle::IdUse QueueOracle::UseOf(const std::string& queue, const storage::v
     if (met->second.index != task.index || met->second.place != task.place) use.first = &met->second;
     return use;
   }
-  const bool cancelled = StateOf(task) == storage::v1::TASK_STATE_CANCELLED && task.replaced_by.empty();
+  const auto by = tasks_.find(KeyOf(queue, task.replaced_by));
+  const bool displaced = task.displaced && added.request() != 0 && added.request() != UINT32_MAX &&
+                         (by == tasks_.end() || by->second.replaced_by.empty() || by->second.brought_back);
+  const bool cancelled = StateOf(task) == storage::v1::TASK_STATE_CANCELLED && (task.replaced_by.empty() || displaced);
   if (!cancelled && (task.state != Task::State::kDead || task.payload != added.payload())) return use;
   use.kind = added.request() == 0 ? IdUse::Kind::kEnded : cancelled ? IdUse::Kind::kReuse : IdUse::Kind::kRedrive;
   return use;
 }
 
-void QueueOracle::RememberCall(uint32_t call, const Task& met) {
+void QueueOracle::RememberCall(uint32_t call, const Task& met, int64_t for_us) {
   if (call == 0 || apply_version_ < queue::kApplyVersionOfReusedIds) return;
   const Queue& queue = queues_.at(met.queue);
   Task& kept = met_[{queue.number, met.id, call}] = met;
   kept.state = Task::State::kEnded;  // for when another task has taken the id
   kept.acked_token = 0;
-  kept.known_until_us = now_.cluster_time_us + std::max(queue.dedup_window_us, queue::kOutcomeKeptUs);
+  kept.known_until_us = now_.cluster_time_us + std::max(for_us, queue::kOutcomeKeptUs);
 }
 
 void QueueOracle::FreeId(const std::string& name) {
   const Task& task = tasks_.at(name);
-  RememberCall(task.request != 0 ? task.request : static_cast<uint32_t>(task.call), task);
+  RememberCall(task.request != 0 ? task.request : static_cast<uint32_t>(task.call), task,
+               queues_.at(task.queue).dedup_window_us);
   tasks_.erase(name);
 }
 
 void QueueOracle::RedriveByEnqueue(const storage::v1::TaskToAdd& added, Task* task) {
-  RememberCall(task->request != 0 ? task->request : static_cast<uint32_t>(task->call), *task);
+  RememberCall(task->request != 0 ? task->request : static_cast<uint32_t>(task->call), *task,
+               queues_.at(task->queue).dedup_window_us);
   if (!task->replace_key.empty() && ReplaceKeyOf(added) == task->replace_key) {
     if (const Task* found = FindReplaceable(task->queue, task->replace_key)) {
       Task& waiting = tasks_.at(KeyOf(found->queue, found->id));

@@ -45,6 +45,7 @@ void QueueOracle::TakePlace(const storage::v1::TaskToAdd& added, Task* task) {
     if (&other != old) continue;
     Remove(&other);
     other.replaced_by = task->id;
+    other.brought_back = false;
   }
   task->replaceable = true;
   waiting_keyed_[KeyOf(task->queue, task->id)] = false;
@@ -118,7 +119,12 @@ bool QueueOracle::FollowHolds(const storage::v1::LeaseOutcome* leased) {
       returning_.insert(KeyOf(task->queue, task->id));
       waiting_keyed_[KeyOf(task->queue, task->id)] = false;
     }
+    if (held && !task->has_own_ttl && task->expires_us != 0) task->expires_us = row.expires_us;
     task->held = held;
+  }
+  // A dequeue may have chosen a task, and then held it for a redriven one with its key.
+  for (const auto& [place, task] : waiting) {
+    if (leased != nullptr && task->held && task->replaceable && WasChosenForKey(*task)) found_new |= Outrun(task);
   }
   return found_new;
 }

@@ -36,6 +36,8 @@ inline std::string Differences(const queue::EnqueueView& view, const storage::v1
     task.set_tracestate(std::string(from.trace.state));
     task.set_replace_key(std::string(from.replace_key));
     task.set_max_delay_us(from.max_delay_us);
+    task.set_request(from.request);
+    task.set_webhook_id(std::string(from.webhook_id));
     for (const auto& [name, value] : std::span(view.headers).subspan(from.headers_from, from.headers_size)) {
       storage::v1::Header& header = *task.add_headers();
       header.set_name(std::string(name));

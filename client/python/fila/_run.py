@@ -142,7 +142,7 @@ class Run:
 
 
 def _code_of(handler: Callable[..., object]) -> object:
-    """Closures, partials and methods of one function do the same work."""
+    """Closures, partials and methods of one function usually do the same work."""
     function = inspect.unwrap(getattr(handler, "func", handler))
     return getattr(function, "__code__", type(function))
 
@@ -153,10 +153,13 @@ def _refuse_rivals(workers: Sequence[Worker]) -> None:
     for worker in workers:
         queue = worker.queue or "default"
         other = first.setdefault(queue, worker)
+        if other.handler == worker.handler:
+            continue
+        names = " and ".join(getattr(it.handler, "__qualname__", type(it.handler).__name__) for it in (other, worker))
+        problem = f"queue {queue} has two handlers, {names}, and either can get any task; give each its own queue"
         if _code_of(other.handler) != _code_of(worker.handler):
-            names = [getattr(each.handler, "__qualname__", type(each.handler).__name__) for each in (other, worker)]
-            raise ValueError(f"queue {queue} has two handlers, {names[0]} and {names[1]}, and either could get any "
-                             "task; give each its own queue")
+            raise ValueError(problem)
+        log.warning("%s", problem)  # one decorator may have wrapped two functions
 
 
 def _counts_late(task: Task, value: object) -> bool:

@@ -133,11 +133,13 @@ export class Worker {
     return this.done;
   }
 
-  /** Either handler could get any task of the queue, and ack it. Closures of one function have the same text. */
+  /** Either handler could get any task of the queue, and ack it. Closures of one function have the same text, and may well do the same. */
   private refuseRivals(queue: string): void {
     for (const other of this.client.workers) {
-      if (other.phase !== "working" || other.surroundings.queue !== queue || String(other.handler) === String(this.handler)) continue;
-      throw new TypeError(`queue ${queue} has two handlers, and either could get any task; give each its own queue`);
+      if (other.phase !== "working" || other.surroundings.queue !== queue || other.handler === this.handler) continue;
+      const problem = `queue ${queue} has two handlers, and either can get any task; give each its own queue`;
+      if (String(other.handler) !== String(this.handler)) throw new TypeError(problem);
+      return this.client.calls.warnOnce(problem, `fila: ${problem}`);
     }
   }
 

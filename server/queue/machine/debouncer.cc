@@ -31,6 +31,8 @@ void Debouncer::Add(CachedQueue* queue, const TaskToAddView& task, TaskRow* row,
     if (!entry_.Planted(PlantedBug::kReplacementLosesPlace)) row->sequence = old.sequence;
     row->enqueued_us = old.enqueued_us;
     if (ready != 0) row->due_us = std::max(old.enqueued_us, old.ready_us);  // or a stuck queue would look young
+    old.displaced = row->brought_back && !old.brought_back;
+    old.brought_back = row->brought_back && old.brought_back;
     states_.Leave(queue, &old);
     states_.EndAsReplaced(queue, old_id, &old, task.task_id);
   }
@@ -64,6 +66,7 @@ void Debouncer::MakeNewest(CachedQueue* queue, std::string_view task_id, const T
   std::string waiting_id;
   TaskRow waiting;
   if (keys_.FindWaiting(*queue, row.replace_key, &waiting_id, &waiting)) {
+    waiting.displaced = !waiting.brought_back;
     states_.Leave(queue, &waiting);
     states_.EndAsReplaced(queue, waiting_id, &waiting, task_id);
   }

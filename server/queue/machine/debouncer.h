@@ -7,6 +7,9 @@
 // replaced, also as a dead letter. In an ordered group, the newer one can't be delivered first, so there it is enough
 // that it is ready. A task that was redriven from another queue, or before its first delivery, takes no part in this.
 //
+// A producer that sends a series again can bring back an older task of it, which then replaces the newest. So that one
+// is only displaced: it can come back too, when its turn comes.
+//
 // While a task is leased, the others with its key are held: they count as delayed, so they are in nobody's way. Before
 // kApplyVersionOfHeldKeys, they could be leased too, and the older one was outrun when its lease ended.
 #ifndef FILA_SERVER_QUEUE_MACHINE_DEBOUNCER_H_

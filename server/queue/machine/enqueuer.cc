@@ -220,6 +220,7 @@ void Enqueuer::AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t 
     return AddWarning(outcome, position, WarningOfRedriven(ledger_.uncounted(), task, first));
   }
   TaskRow row;
+  row.brought_back = use.kind == IdUse::Kind::kReuse && debouncer_.Handles(task);
   row.content_bytes = bytes;
   row.content_hash = hash;
   if (set.has_value()) row.member_of = sets_.Join(&*set);

@@ -52,9 +52,18 @@ IdUse IdJudge::Judge(CachedQueue* queue, const EnqueueView& command, uint32_t po
   const bool is_retry = FindRetry(*queue, command, task, first);
   IdUse use = (is_retry ? UseOfTakenId : UseByOtherCall)(command, position, hash, *first);
   use.is_retry = is_retry;
+  if (!is_retry && task.request != 0 && IsDisplaced(*queue, *first)) use = {.kind = IdUse::Kind::kReuse};
   if (use.kind == IdUse::Kind::kRefused && command.call != 0)
     repeats_.KeepRefusal(queue, name, command.call, use.refusal);
   return use;
+}
+
+// Once a task with a new id has replaced that one in turn, this one is simply out of date.
+bool IdJudge::IsDisplaced(const CachedQueue& queue, const TaskRow& first) {
+  if (!first.displaced) return false;
+  TaskRow by;
+  const bool known = FindTask(ledger_.table(), queue.row, first.replaced_by, &key_, &row_bytes_, &by);
+  return !known || by.replaced_by.empty() || by.brought_back;
 }
 
 // A call is known by its request id or, without one, by its command.
@@ -76,7 +85,7 @@ bool IdJudge::FindRetry(const CachedQueue& queue, const EnqueueView& command, co
 
 void IdJudge::NoteDuplicate(CachedQueue* queue, const TaskToAddView& task, const IdUse& use, const TaskRow& first) {
   if (use.is_retry || entry_.version < kApplyVersionOfReusedIds) return;
-  repeats_.KeepCall(queue, task.task_id, task.request, first);
+  repeats_.KeepDuplicate(queue, task.task_id, task.request, first);
 }
 
 void IdJudge::HandOver(CachedQueue* queue, std::string_view task_id, const TaskRow& first) {

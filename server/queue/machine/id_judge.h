@@ -51,6 +51,8 @@ class IdJudge {
   void HandOver(CachedQueue* queue, std::string_view task_id, const TaskRow& first);
 
  private:
+  // Whether `first` has lost its place to a task that was brought back, and so may be the newer one after all.
+  bool IsDisplaced(const CachedQueue& queue, const TaskRow& first);
   // Whether the queue knows the call. If that was about an earlier task with the id, `first` becomes that one.
   bool FindRetry(const CachedQueue& queue, const EnqueueView& command, const TaskToAddView& task, TaskRow* first);
 

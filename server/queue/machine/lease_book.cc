@@ -52,6 +52,11 @@ void LeaseBook::SetDeadline(const CachedQueue& queue, int64_t duration_us, TaskR
   if (row->at_time_limit) row->due_us = end_us;
 }
 
+bool LeaseBook::IsPastTimeLimit(const CachedQueue& queue, const TaskRow& row, int64_t leased_us) const {
+  const int64_t limit_us = TimeLimit(queue, row);
+  return limit_us > 0 && Later(Later(leased_us, clock_.SkippedSince(leased_us)), limit_us) <= entry_.now_us;
+}
+
 void LeaseBook::Add(const CachedQueue& queue, std::string_view task_id, const TaskRow& row) {
   ledger_.Put(DueKey(RowKind::kLeaseDue, row.due_us, row.token, &key_),
               Encoded(TaskName{queue.row.number, task_id}, &value_));

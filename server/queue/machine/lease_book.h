@@ -29,6 +29,8 @@ class LeaseBook {
 
   // Sets a lease's deadline to `duration_us` from now, or to the end of its time limit.
   void SetDeadline(const CachedQueue& queue, int64_t duration_us, TaskRow* row) const;
+  // Whether the time limit has passed for an attempt of the task that began at `leased_us`.
+  bool IsPastTimeLimit(const CachedQueue& queue, const TaskRow& row, int64_t leased_us) const;
   void Add(const CachedQueue& queue, std::string_view task_id, const TaskRow& row);
   // The lease has got a new deadline.
   void MoveDeadline(const CachedQueue& queue, std::string_view task_id, const TaskRow& row, int64_t before_us);

@@ -97,7 +97,8 @@ std::optional<TaskRow> Repeats::FindCall(const CachedQueue& queue, std::string_v
   return DecodeTask(value_);
 }
 
-void Repeats::KeepCall(CachedQueue* queue, std::string_view task_id, uint32_t call, const TaskRow& met) {
+void Repeats::PutCall(CachedQueue* queue, std::string_view task_id, uint32_t call, const TaskRow& met,
+                      std::vector<std::string>* names) {
   if (call == 0) return;
   TaskRow row;
   row.state = TaskState::kEnded;
@@ -108,8 +109,8 @@ void Repeats::KeepCall(CachedQueue* queue, std::string_view task_id, uint32_t ca
   row.index = met.index;
   row.sequence = met.sequence;
   queues_.Touch(queue);
-  queue->calls.push_back(NameWithCall(task_id, call));
-  ledger_.Put(NameKey(RowKind::kCall, queue->row.number, queue->calls.back(), &key_), Encoded(row, &value_));
+  names->push_back(NameWithCall(task_id, call));
+  ledger_.Put(NameKey(RowKind::kCall, queue->row.number, names->back(), &key_), Encoded(row, &value_));
 }
 
 // Each ended task has exactly one plan, and the row that lists it can't be found from the task. So we count the plans
@@ -152,6 +153,7 @@ void Repeats::ScheduleForgetting() {
     ForgetLater(queue->row.number, RowKind::kOutcome, kOutcomeKeptUs, &queue->outcomes, &group);
     ForgetLater(queue->row.number, RowKind::kRefusal, kRefusalKeptUs, &queue->refused, &group);
     ForgetLater(queue->row.number, RowKind::kCall, std::max(window_us, kOutcomeKeptUs), &queue->calls, &group);
+    ForgetLater(queue->row.number, RowKind::kCall, kOutcomeKeptUs, &queue->duplicates, &group);
   }
 }
 

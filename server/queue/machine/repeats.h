@@ -48,8 +48,14 @@ class Repeats {
 
   // The task that this call has met under this id, as cancelled, with only its receipt, place, call and content hash.
   std::optional<TaskRow> FindCall(const CachedQueue& queue, std::string_view task_id, uint32_t call);
-  // For the queue's dedup window, and at least for kOutcomeKeptUs.
-  void KeepCall(CachedQueue* queue, std::string_view task_id, uint32_t call, const TaskRow& met);
+  // For a call that added or redrove `met`: lasts for the queue's dedup window, and at least for kOutcomeKeptUs.
+  void KeepCall(CachedQueue* queue, std::string_view task_id, uint32_t call, const TaskRow& met) {
+    PutCall(queue, task_id, call, met, &queue->calls);
+  }
+  // Lasts only for kOutcomeKeptUs, because a producer may send duplicates all the time.
+  void KeepDuplicate(CachedQueue* queue, std::string_view task_id, uint32_t call, const TaskRow& met) {
+    PutCall(queue, task_id, call, met, &queue->duplicates);
+  }
 
   // At the end of an entry: plans to forget its outcomes, refusals and calls, and the tasks that it has ended.
   void ScheduleForgetting();
@@ -61,6 +67,8 @@ class Repeats {
  private:
   // The rows that remember that this call was refused this task.
   std::vector<std::string> RefusalNames(std::string_view task_id, uint32_t call) const;
+  void PutCall(CachedQueue* queue, std::string_view task_id, uint32_t call, const TaskRow& met,
+               std::vector<std::string>* names);
   // Reads the row of kind kReusedId, whose key is then in `key_`; 0 if there is none.
   uint64_t SkipsOf(uint32_t queue, std::string_view task_id);
   void PutSkips(uint64_t skips);

@@ -84,6 +84,7 @@ int TaskMachine::EndDelays(int rows_max) {
   int rows = 0;
   const DueRows due = CollectDue(ledger_, RowKind::kDelayDue, meta_.delay_due_us, entry_.now_us,
                                  [&](auto) { return rows < rows_max && ++rows > 0; });
+  meta_.delay_due_us = due.next_us;  // first, because a task that is held here gets a new time
   for (const auto& [key, value] : due.rows) {
     const TaskName name = DecodeTaskName(value);
     CachedQueue* queue = queues_.Find(name.queue);
@@ -97,7 +98,6 @@ int TaskMachine::EndDelays(int rows_max) {
     states_.Leave(queue, &row);
     states_.MakeReady(queue, name.task_id, &row);
   }
-  meta_.delay_due_us = due.next_us;
   return rows;
 }
 

@@ -136,6 +136,8 @@ class TaskMachine {
   void UpdateEach(const List& command, LeaseEnd end, const Act& act, storage::v1::LeaseUpdateOutcome* outcome);
   storage::v1::LeaseStatus Judge(const CachedQueue& queue, const TaskRow& row, const storage::v1::Lease& lease,
                                  LeaseEnd end) const;
+  // Whether it names the task's last lease, which is over, but in a way that lets an ack count.
+  bool IsLateAck(const CachedQueue& queue, const TaskRow& row, const storage::v1::Lease& lease) const;
   void ExtendLease(CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row,
                    const storage::v1::ExtendCommand& command);
   // The task is leased. Its worker has lived to say this, so it is no suspect any more, as after a nack.

@@ -279,6 +279,13 @@ void TaskStates::MakeReady(CachedQueue* queue, std::string_view task_id, TaskRow
 }
 
 void TaskStates::Hold(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t until_us) {
+  // The newest payload must not be lost because the run before it is long.
+  if (row->ttl_of_queue) {
+    const int64_t ttl_us = TimeToLive(*queue, 0);
+    ClearExpiry(row);
+    if (ttl_us > 0) SetExpiry(*queue, task_id, Later(until_us, ttl_us), row);
+    row->ttl_of_queue = ttl_us > 0;
+  }
   keys_.AddHeld(*queue, task_id, row);
   MakeDelayed(queue, task_id, row, until_us);
 }
@@ -316,6 +323,7 @@ void TaskStates::EndTooLate(CachedQueue* queue, std::string_view task_id, TaskRo
   }
   if (row->in_line && row->token == 0) ready_.LeaveLine(*queue, task_id, row);
   RememberAttempt(*queue, *row, {.end = AttemptEnd::kTooLate, .reason = {}, .delay_us = 0});
+  if (row->last_end == LeaseEnd::kSnoozed) row->takes_late_ack = false;  // nothing would be left of that attempt
   row->last_end = LeaseEnd::kExpired;
   ++hints_.counts.too_late;
   MarkDead(queue, task_id, row);

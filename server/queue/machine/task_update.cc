@@ -24,17 +24,6 @@ bool Matches(const storage::v1::Lease& lease, const TaskRow& row) {
   return lease.worker_id().empty() ? row.token == lease.token() : row.worker_id == lease.worker_id();
 }
 
-// Whether it names the task's last lease, and that has ended in a way that lets an ack count.
-bool IsLateAck(const Table& table, uint32_t queue, const storage::v1::Lease& lease, const TaskRow& row) {
-  if (!row.takes_late_ack || row.state == TaskState::kEnded) return false;
-  if (lease.worker_id().empty()) return row.token == lease.token();
-  std::string bytes;
-  const std::vector<AttemptRow> attempts = FindAttempts(table, {queue, row.sequence}, &bytes);
-  const auto last = std::find_if(attempts.rbegin(), attempts.rend(),
-                                 [](const AttemptRow& attempt) { return attempt.end != AttemptEnd::kTooLate; });
-  return row.last_end != LeaseEnd::kSnoozed && last != attempts.rend() && last->worker_id == lease.worker_id();
-}
-
 // Whether an earlier command ended this lease in the same way. The task may have been leased again since.
 bool EndedBefore(const storage::v1::Lease& lease, const TaskRow& row, LeaseEnd end) {
   if (end == LeaseEnd::kNacked) return std::ranges::binary_search(row.nacked, lease.token());
@@ -192,12 +181,31 @@ void TaskMachine::UpdateEach(const List& command, LeaseEnd end, const Act& act,
 LeaseStatus TaskMachine::Judge(const CachedQueue& queue, const TaskRow& row, const storage::v1::Lease& lease,
                                LeaseEnd end) const {
   const bool leased = row.state == TaskState::kLeased;
-  if (leased && Matches(lease, row)) return storage::v1::LEASE_STATUS_OK;
+  if (leased && Matches(lease, row)) {
+    // A stall can spare a lease beyond its time limit, at which the handler may have given up.
+    const bool is_overdue = end == LeaseEnd::kAcked && entry_.version >= kApplyVersionOfSparedLeases &&
+                            std::max(row.due_us, meta_.lease_floor_us) <= entry_.now_us;
+    return is_overdue && leases_.IsPastTimeLimit(queue, row, row.leased_us) ? storage::v1::LEASE_STATUS_STALE
+                                                                            : storage::v1::LEASE_STATUS_OK;
+  }
   if (leased && end == LeaseEnd::kAcked && entry_.Planted(PlantedBug::kStaleLeaseTokenAccepted))
     return storage::v1::LEASE_STATUS_OK;
-  if (end == LeaseEnd::kAcked && IsLateAck(ledger_.table(), queue.row.number, lease, row))
-    return storage::v1::LEASE_STATUS_OK;
+  if (end == LeaseEnd::kAcked && IsLateAck(queue, row, lease)) return storage::v1::LEASE_STATUS_OK;
   return EndedBefore(lease, row, end) ? storage::v1::LEASE_STATUS_ALREADY_DONE : storage::v1::LEASE_STATUS_STALE;
+}
+
+bool TaskMachine::IsLateAck(const CachedQueue& queue, const TaskRow& row, const storage::v1::Lease& lease) const {
+  const bool by_name = !lease.worker_id().empty();
+  if (!row.takes_late_ack || row.state == TaskState::kEnded || (!by_name && row.token != lease.token())) return false;
+  if (!by_name && TimeLimit(queue, row) == 0) return true;
+  // A snooze leaves no record of who had the task, or since when.
+  if (row.last_end == LeaseEnd::kSnoozed) return false;
+  std::string bytes;
+  const std::vector<AttemptRow> attempts = FindAttempts(ledger_.table(), {queue.row.number, row.sequence}, &bytes);
+  const auto last = std::find_if(attempts.rbegin(), attempts.rend(),
+                                 [](const AttemptRow& attempt) { return attempt.end != AttemptEnd::kTooLate; });
+  return last != attempts.rend() && (!by_name || last->worker_id == lease.worker_id()) &&
+         !leases_.IsPastTimeLimit(queue, row, last->leased_us);
 }
 
 // A repeat changes nothing, because a later call may have extended the lease further.

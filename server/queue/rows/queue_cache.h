@@ -44,8 +44,9 @@ struct CachedQueue {
   std::vector<std::string> removed;      // earlier, with all other tasks of the queue
   std::vector<std::string> outcomes;
   std::vector<std::string> refused;
-  std::vector<std::string> calls;  // names of rows of kind kCall
-  uint64_t history_credit = 0;     // how many old tasks this entry may take out of the history, for those that it added
+  std::vector<std::string> calls;       // names of rows of kind kCall: those that had added a task
+  std::vector<std::string> duplicates;  // and the others
+  uint64_t history_credit = 0;  // how many old tasks this entry may take out of the history, for those that it added
 };
 
 // The duration of the leases that a LeaseCommand or ExtendCommand asks for.

@@ -428,6 +428,8 @@ struct TaskRow {
   bool takes_late_ack = false;  // its last lease has expired or was nacked, and an ack with that token still counts
   uint64_t died_in = 0;         // dead: the set that counts it as done after such an ack
   bool held = false;            // delayed: only until the task that is leased with its key is done
+  bool brought_back = false;    // has a key, and took a cancelled task's id. Replaced: so did its successor
+  bool displaced = false;       // replaced by such a task, which may be an older version
   std::string webhook_id;       // until it ends
   // Views into the decoded bytes, or into the command.
   std::string_view worker_id;       // leased: who has it; ended: who acked it by name

@@ -15,7 +15,9 @@ enum class TailTag : uint8_t {
   kTakesLateAck = 3,
   kDiedIn = 4,
   kHeld = 5,
-  kWebhookId = 6
+  kWebhookId = 6,
+  kDisplaced = 7,
+  kBroughtBack = 8
 };
 
 constexpr size_t kTailSizeBytes = 2;
@@ -37,6 +39,12 @@ void ReadTailField(RowReader* reader, TaskRow* row) {
     case TailTag::kHeld:
       row->held = true;
       return;
+    case TailTag::kBroughtBack:
+      row->brought_back = true;
+      return;
+    case TailTag::kDisplaced:
+      row->displaced = true;
+      return;
     case TailTag::kWebhookId:
       row->webhook_id = reader->String();
       return;
@@ -48,7 +56,7 @@ void ReadTailField(RowReader* reader, TaskRow* row) {
 
 bool HasTail(const TaskRow& row) {
   return row.request != 0 || row.first_delay_us != 0 || row.takes_late_ack || row.died_in != 0 || row.held ||
-         !row.webhook_id.empty();
+         row.displaced || row.brought_back || !row.webhook_id.empty();
 }
 
 void AppendTail(const TaskRow& row, std::string* out) {
@@ -62,6 +70,8 @@ void AppendTail(const TaskRow& row, std::string* out) {
   if (row.first_delay_us != 0) field(TailTag::kFirstDelay).Varint(static_cast<uint64_t>(row.first_delay_us));
   if (row.takes_late_ack) field(TailTag::kTakesLateAck);
   if (row.died_in != 0) field(TailTag::kDiedIn).Varint(row.died_in);
+  if (row.brought_back) field(TailTag::kBroughtBack);
+  if (row.displaced) field(TailTag::kDisplaced);
   if (row.held) field(TailTag::kHeld);
   if (!row.webhook_id.empty()) field(TailTag::kWebhookId).String(row.webhook_id);
   const size_t size = out->size() - begin;

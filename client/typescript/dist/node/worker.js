@@ -86,12 +86,15 @@ class Worker {
         this.beginToStop();
         return this.done;
     }
-    /** Either handler could get any task of the queue, and ack it. Closures of one function have the same text. */
+    /** Either handler could get any task of the queue, and ack it. Closures of one function have the same text, and may well do the same. */
     refuseRivals(queue) {
         for (const other of this.client.workers) {
-            if (other.phase !== "working" || other.surroundings.queue !== queue || String(other.handler) === String(this.handler))
+            if (other.phase !== "working" || other.surroundings.queue !== queue || other.handler === this.handler)
                 continue;
-            throw new TypeError(`queue ${queue} has two handlers, and either could get any task; give each its own queue`);
+            const problem = `queue ${queue} has two handlers, and either can get any task; give each its own queue`;
+            if (String(other.handler) !== String(this.handler))
+                throw new TypeError(problem);
+            return this.client.calls.warnOnce(problem, `fila: ${problem}`);
         }
     }
     beginToStop(error) {

@@ -79,9 +79,12 @@ export class Worker {
     }
     refuseRivals(queue) {
         for (const other of this.client.workers) {
-            if (other.phase !== "working" || other.surroundings.queue !== queue || String(other.handler) === String(this.handler))
+            if (other.phase !== "working" || other.surroundings.queue !== queue || other.handler === this.handler)
                 continue;
-            throw new TypeError(`queue ${queue} has two handlers, and either could get any task; give each its own queue`);
+            const problem = `queue ${queue} has two handlers, and either can get any task; give each its own queue`;
+            if (String(other.handler) !== String(this.handler))
+                throw new TypeError(problem);
+            return this.client.calls.warnOnce(problem, `fila: ${problem}`);
         }
     }
     beginToStop(error) {

@@ -59,7 +59,7 @@ TEST_F(CanStop, AnyNodeOfAHealthyCluster) {
 
 TEST_F(CanStop, NoNodeOfOneOrTwo) {
   Form(1);
-  EXPECT_EQ(Answer(), "no: 0 of 1 nodes would go on, and a majority is 1");
+  EXPECT_EQ(Answer(), "no: 0 of 1 node would go on, and a majority is 1");
   Form(2);
   EXPECT_EQ(Answer(), "no: 1 of 2 nodes would go on, and a majority is 2");
 }

@@ -84,7 +84,7 @@ TEST_F(TaskAttemptTest, ATaskDiesWhenItsLastLeaseExpires) {
   EXPECT_EQ(Counts().leased, 0U);
   EXPECT_EQ(machine_->task_count(), 1U);
   EXPECT_THAT(Take(1).tasks(), IsEmpty());
-  EXPECT_EQ(Status(Ack("a", last.token())), LEASE_STATUS_STALE);
+  EXPECT_EQ(Status(Nack("a", last.token())), LEASE_STATUS_STALE);
   const Hints hints = machine_->TakeHints();
   EXPECT_THAT(hints.requeued, IsEmpty());
   ASSERT_THAT(hints.dead, SizeIs(1));
@@ -151,12 +151,12 @@ TEST_F(TaskAttemptTest, TheCommandThatCreatesTheQueueSetsTheLimit) {
   EXPECT_THAT(Dead(), ElementsAre("a", "b"));
 }
 
-TEST_F(TaskAttemptTest, ADeadTasksIdIsStillADuplicate) {
+TEST_F(TaskAttemptTest, ADeadTaskKeepsItsIdBeyondTheDedupWindow) {
   Run({EnqueueLimited({"a"}, 1)});
   Fail();
   Pass(2 * kWindowUs);
   Tick();
-  EXPECT_THAT(Exceptions(RunOne(Enqueue({"a"}))), ElementsAre(storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE));
+  EXPECT_THAT(Exceptions(RunOne(Enqueue({"a"}))), ElementsAre(storage::v1::ENQUEUE_EXCEPTION_KIND_ID_DEAD));
   EXPECT_THAT(Exceptions(RunOne(EnqueueTasks({Task("a", "other")}))),
               ElementsAre(storage::v1::ENQUEUE_EXCEPTION_KIND_CONFLICT));
 }

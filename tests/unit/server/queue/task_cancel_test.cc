@@ -61,10 +61,10 @@ TEST_F(TaskCancelTest, TheOthersKeepTheirOrder) {
   EXPECT_THAT(Ids(Take(10)), ElementsAre("b", "d"));
 }
 
-TEST_F(TaskCancelTest, TheIdStaysTakenUntilTheDedupWindowEnds) {
+TEST_F(TaskCancelTest, WithoutARequestIdTheIdStaysTakenUntilTheDedupWindowEnds) {
   Run({Enqueue({"a"})});
   Cancel("a");
-  EXPECT_THAT(Exceptions(RunOne(Enqueue({"a"}))), ElementsAre(storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE));
+  EXPECT_THAT(Exceptions(RunOne(Enqueue({"a"}))), ElementsAre(storage::v1::ENQUEUE_EXCEPTION_KIND_ID_CANCELLED));
   Pass(kWindowUs);
   EXPECT_THAT(Exceptions(RunOne(Enqueue({"a"}))), IsEmpty());
   EXPECT_EQ(TakeOne().task_id(), "a");

@@ -123,6 +123,7 @@ TEST_F(TaskCustomerTest, AReplacementKeepsThePlaceAndTheTurn) {
   for (const std::string group : {"", "a"}) {
     Add({Keyed(Of(group, group + "old")), Of(group + group, group + "other"), Keyed(Of(group, group + "new"))});
     EXPECT_THAT(Drain(), ElementsAre(group + "new", group + "other"));
+    Cancel(group + "new");
   }
   EXPECT_EQ(RowsOf(RowKind::kReplaceable), 0);
 }

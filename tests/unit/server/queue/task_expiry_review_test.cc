@@ -39,13 +39,14 @@ TEST_F(TaskExpiryReview, ATtlReachesTasksInEveryStateButNotThoseWithTheirOwn) {
   EXPECT_EQ(ExpiryOf("line"), -1);
   for (const int64_t ttl : {100, 0, 20}) {
     ReachWithTtl(ttl);
-    for (const char* id : {"leased", "line", "lane", "delayed"}) EXPECT_EQ(ExpiryOf(id), ttl == 0 ? -1 : ttl) << id;
+    for (const char* id : {"leased", "line", "lane"}) EXPECT_EQ(ExpiryOf(id), ttl == 0 ? -1 : ttl) << id;
+    EXPECT_EQ(ExpiryOf("delayed"), ttl == 0 ? -1 : ttl + 900);
     EXPECT_EQ(ExpiryOf("second"), ttl == 0 ? -1 : ttl + 10);
     EXPECT_EQ(ExpiryOf("own"), 500);
   }
   Pass(10 * kSecondUs);
   EXPECT_THAT(Drain(), ::testing::ElementsAre("own", "second"));
-  EXPECT_EQ(Counts().dead, 3U);
+  EXPECT_EQ(Counts().dead, 2U);
 }
 
 TEST_F(TaskExpiryReview, ALongerTtlSavesTasksThatAreThenDelivered) {

@@ -306,12 +306,14 @@ TEST_F(TaskFairness, ATaskNamesTheHigherPriorityThatUsesItsGroupsRate) {
   EXPECT_EQ(hold.holders().at(0).task_id(), "p");
 }
 
-TEST_F(TaskFairness, AnOlderTaskThatIsRunningEndsWhenItComesBack) {
+TEST_F(TaskFairness, AnOlderTaskThatWasRunningAtTheUpgradeEndsWhenItComesBack) {
+  rules_version_ = kApplyVersionOldest;
   std::vector<LeasedTaskOutcome> runs;
   for (const char* id : {"fails", "snoozes", "returns", "expires", "succeeds", "newest"}) {
     Add({Keyed(Task(id))});
     runs.push_back(TakeOne());
   }
+  rules_version_ = kApplyVersion;
   Restart();
   Run({Ack("newest", runs[5].token()), Ack("succeeds", runs[4].token())});
   Run({Nack("fails", runs[0].token()), Snooze(runs[1], 0), NotBegun(runs[2])});

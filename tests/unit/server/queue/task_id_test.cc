@@ -167,6 +167,48 @@ TEST_F(TaskId, TheWindowOfAnEarlierTaskDoesNotForgetALaterOne) {
   }
 }
 
+TEST_F(TaskId, ASeriesThatIsSentAgainEndsWithItsNewestPayload) {
+  uint32_t request = 0;
+  const auto send = [&](const std::vector<std::string>& task_ids) {
+    for (const std::string& task_id : task_ids) Send(Try(++request, Keyed(Task(task_id))));
+  };
+  const auto work = [this] {
+    std::vector<std::string> runs;
+    while (Counts().ready > 0) {
+      const LeasedTaskOutcome task = TakeOne();
+      Run({Ack(runs.emplace_back(task.task_id()), task.token())});
+    }
+    return runs;
+  };
+  send({"a1"});
+  Kill();
+  send({"a2", "a1", "a2"});
+  EXPECT_THAT(work(), ElementsAre("a1", "a2"));
+
+  for (const char* task_id : {"b1", "b2"}) {
+    send({task_id});
+    Cancel(task_id);
+  }
+  send({"b3", "b1", "b2", "b3"});
+  EXPECT_THAT(work(), ElementsAre("b3"));
+  send({"b1", "b2", "b3"});
+  EXPECT_THAT(work(), IsEmpty());
+
+  send({"c1"});
+  Cancel("c1");
+  send({"c2", "c1", "c3", "c1", "c2"});
+  EXPECT_THAT(work(), ElementsAre("c3"));
+}
+
+TEST_F(TaskId, DuplicatesAreRememberedOnlyForTheirRetries) {
+  Send(Try(1));
+  Configure([](auto* settings) { settings->set_dedup_window_us(1000 * kWindowUs); });
+  for (uint32_t request = 2; request < 10; ++request) Send(Try(request));
+  Pass(kOutcomeKeptUs);
+  Tick();
+  EXPECT_EQ(RowsOf(RowKind::kCall), 0);
+}
+
 TEST_F(TaskId, ARedriveMakesItsPayloadTheNewestOfItsKey) {
   Send(Try(1, Keyed(Task("a"))));
   Kill();

@@ -82,6 +82,37 @@ TEST_F(KeyTurns, ATaskThatWasReadyFirstWaitsForARetryThatHasBegun) {
   EXPECT_THAT(Drain(), ElementsAre("v2"));
 }
 
+TEST_F(KeyTurns, AHeldTaskRunsInTheEndEvenIfNoLeaseWakesIt) {
+  rules_version_ = kApplyVersionOldest;
+  for (const char* task_id : {"v1", "v2"}) {
+    Add({Keyed(Task(task_id))});
+    Reject(TakeOne());
+  }
+  rules_version_ = kApplyVersion;
+  RedriveAll();
+  const LeasedTaskOutcome running = Take(2).tasks(0);
+  Add({Keyed(DelayedTask("v3", kSecondUs))});
+  Run({Extend("v1", running.token(), 60 * kSecondUs)});
+  Pass(30 * kSecondUs);
+  Run({Ack("v1", running.token())});
+  Cancel("v2");
+  Pass(30 * kSecondUs);
+  EXPECT_THAT(Drain(), ElementsAre("v3"));
+}
+
+TEST_F(KeyTurns, TheTtlOfTheQueueDoesNotEndATaskThatWaitsForItsKey) {
+  Add({Keyed(Task("v1"))});
+  Configure([](auto* settings) { settings->set_default_ttl_us(2 * kSecondUs); });
+  const LeasedTaskOutcome running = TakeOne();
+  Add({Keyed(Task("v2"))});
+  for (int i = 0; i < 5; ++i) {
+    Pass(20 * kSecondUs);
+    Run({Extend("v1", running.token(), 30 * kSecondUs)});
+  }
+  Run({Ack("v1", running.token())});
+  EXPECT_THAT(Drain(), ElementsAre("v2"));
+}
+
 TEST_F(KeyTurns, AnOrderedGroupKeepsItsOrderWhileItsKeyRunsInAnother) {
   Add({Keyed(Of("a", "v1"))});
   Configure([](auto* settings) { settings->set_ordered_groups(true); });

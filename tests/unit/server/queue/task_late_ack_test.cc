@@ -80,6 +80,26 @@ TEST_F(LateAck, DoesNotCountOnceSomethingElseHasHappenedToTheTask) {
   EXPECT_EQ(Status(Ack(task.task_id(), task.token())), kStale) << "it has timed out";
 }
 
+// The handler may have given up at its time limit, whatever has become of its lease.
+TEST_F(LateAck, DoesNotCountBeyondTheTimeLimitOfAnExpiredOrSparedLease) {
+  Run({Enqueue({})});
+  Configure([](auto* settings) { settings->set_time_limit_us(40 * kSecondUs); });
+  for (const int64_t late_us : {10 * kSecondUs - 1, 10 * kSecondUs}) {
+    const LeasedTaskOutcome task = Begin();
+    Expire();
+    Pass(late_us);
+    EXPECT_EQ(Status(Ack(task.task_id(), task.token())), late_us < 10 * kSecondUs ? kOk : kStale);
+    Cancel(task.task_id());
+  }
+  const LeasedTaskOutcome task = Begin();
+  storage::v1::Batch batch;
+  batch.set_apply_version(kApplyVersion);
+  batch.set_expire_before_us(now_us_);
+  batch.add_commands(Ack(task.task_id(), task.token()).SerializeAsString());
+  const Entry entry = log_.Append(EntryKind::kBatch, now_us_ + 40 * kSecondUs, batch.SerializeAsString());
+  EXPECT_EQ(machine_->Apply(entry, Results::kWanted).results.at(0).update().updates(0).status(), kStale);
+}
+
 TEST_F(LateAck, CountsByNameOnlyForTheLastWorker) {
   const std::string task_id = Begin().task_id();
   Expire();

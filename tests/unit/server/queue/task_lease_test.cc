@@ -59,7 +59,6 @@ TEST_F(TaskLeaseTest, ALeaseIsLiveUntilItsExpiryIsApplied) {
   EXPECT_EQ(Counts().leased, 1U);
   Tick();
   EXPECT_EQ(Counts().leased, 0U);
-  EXPECT_EQ(Status(Ack("a", leased.token())), LEASE_STATUS_STALE);
   EXPECT_EQ(Status(Nack("a", leased.token())), LEASE_STATUS_STALE);
   EXPECT_EQ(Status(Extend("a", leased.token(), kSecondUs)), LEASE_STATUS_STALE);
 }
@@ -96,11 +95,10 @@ TEST_F(TaskLeaseTest, AWorkerCanFinishItsTaskWithoutAToken) {
   EXPECT_THAT(Ids(Take(2)), ElementsAre("b"));
 }
 
-TEST_F(TaskLeaseTest, AWorkerWhoseLeaseIsOverCannotFinishTheTaskWithoutAToken) {
+TEST_F(TaskLeaseTest, AWorkerCannotFinishATaskByNameOnceAnotherHasIt) {
   Run({Enqueue({"a"})});
   TakeOne("w");
   Pass(30 * kSecondUs);
-  EXPECT_EQ(Status(AckByWorker("a", "w")), LEASE_STATUS_STALE);
   TakeOne("other");
   EXPECT_EQ(Status(AckByWorker("a", "w")), LEASE_STATUS_STALE);
   EXPECT_EQ(Status(AckByWorker("a", "other")), LEASE_STATUS_OK);
@@ -173,7 +171,7 @@ TEST_F(TaskLeaseTest, ANackReturnsTheTaskToItsPlaceAndKeepsTheAttempt) {
   const LeasedTaskOutcome leased = TakeOne();
   EXPECT_EQ(Status(Nack("a", leased.token())), LEASE_STATUS_OK);
   EXPECT_EQ(Status(Nack("a", leased.token())), LEASE_STATUS_ALREADY_DONE);
-  EXPECT_EQ(Status(Ack("a", leased.token())), LEASE_STATUS_STALE);
+  EXPECT_EQ(Status(Extend("a", leased.token(), kSecondUs)), LEASE_STATUS_STALE);
   EXPECT_EQ(ReadTask(table_, "q", "a")->tasks(0).attempts(0).reason(), "because");
   const LeaseOutcome again = Take(2);
   EXPECT_THAT(Ids(again), ElementsAre("a", "b"));

@@ -225,8 +225,9 @@ TEST_F(TaskQueueTest, ALargePurgeIsSweptInSmallSteps) {
   Tick();
   EXPECT_EQ(RowsByKind()['F'], 750) << "one step in each interval";
   EXPECT_LE(machine_->TakeHints().next_due_us, now_us_ + 10'000) << "the next step needs no other call";
-  EXPECT_THAT(Exceptions(RunOne(Enqueue({"t1", "t999"}))),
-              ElementsAre(storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE, storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE))
+  EXPECT_THAT(
+      Exceptions(RunOne(Enqueue({"t1", "t999"}))),
+      ElementsAre(storage::v1::ENQUEUE_EXCEPTION_KIND_ID_CANCELLED, storage::v1::ENQUEUE_EXCEPTION_KIND_ID_CANCELLED))
       << "ids stay taken, swept or not";
   Restart();
   SweepAll();

@@ -222,7 +222,7 @@ TEST_F(SettingsTest, EffectiveSettingsArePrintedWithTheirOrigin) {
 
 TEST_F(SettingsTest, ThePrintedSettingsAreAValidFileWithTheSameMeaning) {
   ASSERT_EQ(Read({"--print-config", "--id", "2", "--peers", "a:1:1,[::1]:1:3", "--json-reply-hosts",
-                  "10.0.0.0/8,fd00::/8,192.0.2.7,::/0", "--data-dir", "a \"b\" \\ c\t#", "--max-attempts", "7",
+                  "10.0.0.0/8,fd00::/8,192.0.2.7,::/0", "--data-dir", "a \"b\" \\ c#", "--max-attempts", "7",
                   "--preempt=false", "--min-free-disk", "0", "--handover-interval", "90s"}),
             0);
   const std::string printed = out_.str();

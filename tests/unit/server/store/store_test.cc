@@ -247,7 +247,7 @@ TEST_F(StoreTest, ReadingAMissingStoreCreatesNothing) {
 }
 
 TEST_F(StoreTest, AnotherFormatIsRefused) {
-  for (const char version : {4, 11}) {
+  for (const char version : {4, 12}) {
     SetFormat(version);
     const absl::Status status = Open().status();
     EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
