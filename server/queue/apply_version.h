@@ -41,9 +41,9 @@ namespace fila::queue {
 //    to the wall clock is recorded, and cluster time can catch up;
 //    a low disk limits what workers, schedules and purges add; retries are counted and have an index; tasks have
 //    checkpoints; a refusal says if the task is larger than its whole queue can be.
-// 10: a new call can use the id of a cancelled task or a dead letter again; a late ack counts; a queue's ttl counts from
-//    the first due time; one task of a key is leased at a time, and a newer one replaces its dead letter; a batch can
-//    spare leases; tasks have a webhook id.
+// 10: a new call can use the id of a cancelled task or a dead letter again; a late ack counts; a queue's ttl counts
+//    from the first due time; one task of a key is leased at a time, and a newer one replaces its dead letter; a batch
+//    can spare leases; tasks have a webhook id.
 inline constexpr uint32_t kApplyVersion = 10;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;

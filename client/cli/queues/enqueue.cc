@@ -19,12 +19,12 @@
 #include "client/cli/base/progress.h"
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/base/unread_input.h"
+#include "client/cli/queues/await_result.h"
 #include "client/cli/queues/caller_trace.h"
 #include "client/cli/queues/indented_json.h"
 #include "client/cli/queues/line_reader.h"
 #include "client/cli/queues/notes.h"
 #include "client/cli/queues/task.h"
-#include "client/cli/queues/task_result.h"
 #include "client/cpp/base/call_ids.h"
 #include "common/base/uuid.h"
 #include "common/proto/proto_time.h"
@@ -56,7 +56,6 @@ constexpr size_t kWindowBytesFirst = size_t{256} << 10;
 constexpr size_t kWindowBytesMin = size_t{32} << 10;
 constexpr size_t kBytesBesidePayload = 48;  // mostly the id
 constexpr size_t kReceiptBytes = 8 << 10;   // write receipts at this size, or when all answers are in
-constexpr absl::Duration kWaitAtATime = absl::Seconds(20);
 // How long a first line such as "{" waits for the lines that show whether it begins a JSON document.
 constexpr std::chrono::seconds kLookAheadTime{2};
 constexpr size_t kLookAheadLinesMax = 100;
@@ -465,58 +464,6 @@ int SendOne(const Common& common, const EnqueueSettings& settings, std::string p
   return kExitStopped;
 }
 
-// Waits until a task has ended. If it was replaced, its work is still to come: `request` then moves on to the new task.
-absl::StatusOr<v1::WaitTaskResponse> AwaitEnd(const Common& common, v1::WaitTaskRequest& request, Console& console) {
-  client::Client client(OptionsOf(common));
-  while (true) {
-    absl::StatusOr<v1::WaitTaskResponse> ended = client.WaitTask(request);
-    if (ended.ok() && ended->end() == v1::TASK_END_UNSPECIFIED) continue;
-    if (!ended.ok() || ended->replaced_by().empty()) return ended;
-    console.err << "fila: task " << Escape(request.task_id()) << " was replaced by " << Escape(ended->replaced_by())
-                << "; waiting for that task" << std::endl;
-    request.set_task_id(ended->replaced_by());
-  }
-}
-
-// Waits until a task has ended, and prints its result. A signal ends only the waiting.
-int AwaitResult(const Common& common, const EnqueueSettings& settings, Console& console) {
-  const std::string id = Escape(settings.task_id);
-  StopSignals signals;
-  signals.OnStop([&] {
-    console.err << "fila: task " << id << " goes on; to wait for it again, repeat this with --task-id " << id
-                << std::endl;
-    std::_Exit(kExitStopped);
-  });
-  if (console.err_is_terminal) {
-    console.err << "fila: waiting for task " << id << "; Ctrl-C stops only the waiting" << std::endl;
-  }
-  v1::WaitTaskRequest request;
-  request.set_queue(settings.queue);
-  request.set_task_id(settings.task_id);
-  *request.mutable_wait() = ToProto(kWaitAtATime);
-  const absl::StatusOr<v1::WaitTaskResponse> ended = AwaitEnd(common, request, console);
-  const std::string name = absl::StrCat("task ", Escape(request.task_id()));
-  if (!ended.ok()) return Fail(console, absl::StrCat(name, " was added, but its end is unknown"), ended.status());
-  if (common.format == Format::kJson) {
-    nlohmann::ordered_json json = JsonWithResult(*ended);
-    json["task_id"] = request.task_id();
-    console.out << Print(json) << std::endl;
-  }
-  if (ended->end() == v1::TASK_END_DONE) {
-    const int exit_code = ReportResultProblem(console, request.task_id(), ended->result_problem());
-    if (exit_code != kExitDone || common.format == Format::kJson) return exit_code;
-    const bool ends_line = console.out_is_terminal && !ended->result().empty() && !ended->result().ends_with('\n');
-    const absl::Status written = Write(console.out, DataForOut(console, ended->result()) + (ends_line ? "\n" : ""));
-    if (written.ok()) return kExitDone;
-    console.err << "fila: enqueue: " << written.message() << "; " << name << " is done" << std::endl;
-    return kExitFailed;
-  }
-  const bool dead = ended->end() == v1::TASK_END_DEAD;
-  console.err << "fila: " << name << (dead ? " failed for good" : " was cancelled")
-              << (ended->reason().empty() ? "" : ": ") << Escape(ended->reason()) << std::endl;
-  return kExitFailed;
-}
-
 // Other commands take a queue where this one takes its payload, so people type `fila enqueue mail < list.txt`.
 bool MayMeanQueue(const EnqueueSettings& settings, const Console& console) {
   return settings.queue.empty() && IsQueueName(settings.payload) && console.in_has_data;
@@ -555,7 +502,7 @@ int RunEnqueue(const Common& common, const EnqueueSettings& settings, Console& c
     EnqueueSettings named = settings;
     if (named.task_id.empty()) named.task_id = MakeUuid();
     const int sent = SendOne(common, named, std::move(payload), console);
-    return sent == kExitDone ? AwaitResult(common, named, console) : sent;
+    return sent == kExitDone ? AwaitResult(common, named.queue, named.task_id, console) : sent;
   }
   if (settings.count != 1) return SendMany(common, settings, payload, console);
   const int exit_code = SendOne(common, settings, std::move(payload), console);

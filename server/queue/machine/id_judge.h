@@ -1,8 +1,8 @@
 // Decides what a call means by a task's id (docs/internals/task-rules.md, Ids).
 //
-// An enqueue that succeeds means that the work will run, or has been done. So a new call must bring back a task that was
-// cancelled or is dead. But a retry must not, or it would undo a cancel that came after the first try. Only the request
-// id tells them apart.
+// An enqueue that succeeds means that the work will run, or has been done. So a new call must bring back a task that
+// was cancelled or is dead. But a retry must not, or it would undo a cancel that came after the first try. Only the
+// request id tells them apart.
 #ifndef FILA_SERVER_QUEUE_MACHINE_ID_JUDGE_H_
 #define FILA_SERVER_QUEUE_MACHINE_ID_JUDGE_H_
 

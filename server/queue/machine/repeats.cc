@@ -100,17 +100,17 @@ std::optional<TaskRow> Repeats::FindCall(const CachedQueue& queue, std::string_v
 void Repeats::PutCall(CachedQueue* queue, std::string_view task_id, uint32_t call, const TaskRow& met,
                       std::vector<std::string>* names) {
   if (call == 0) return;
-  TaskRow row;
-  row.state = TaskState::kEnded;
-  row.last_end = LeaseEnd::kCancelled;
-  row.content_hash = met.content_hash;
-  row.call = met.call;
-  row.epoch = met.epoch;
-  row.index = met.index;
-  row.sequence = met.sequence;
+  TaskRow earlier;
+  earlier.state = TaskState::kEnded;
+  earlier.last_end = LeaseEnd::kCancelled;
+  earlier.content_hash = met.content_hash;
+  earlier.call = met.call;
+  earlier.epoch = met.epoch;
+  earlier.index = met.index;
+  earlier.sequence = met.sequence;
   queues_.Touch(queue);
   names->push_back(NameWithCall(task_id, call));
-  ledger_.Put(NameKey(RowKind::kCall, queue->row.number, names->back(), &key_), Encoded(row, &value_));
+  ledger_.Put(NameKey(RowKind::kCall, queue->row.number, names->back(), &key_), Encoded(earlier, &value_));
 }
 
 // Each ended task has exactly one plan, and the row that lists it can't be found from the task. So we count the plans

@@ -1,5 +1,5 @@
-// A command can be in the log twice, and a client can retry its call. This owns the rows that give the second the answer
-// of the first: outcomes, refusals and calls.
+// A command can be in the log twice, and a client can retry its call. This owns the rows that give the second the
+// answer of the first: outcomes, refusals and calls.
 #ifndef FILA_SERVER_QUEUE_MACHINE_REPEATS_H_
 #define FILA_SERVER_QUEUE_MACHINE_REPEATS_H_
 

@@ -16,8 +16,8 @@ std::string LeaseBytes(const storage::v1::LeaseCommand& lease) {
 
 // Whether half of a lease is gone. A worker counts from when it gets the lease, and would extend it too late.
 //
-// If the next leases are that old too, the disk is slow and trying again is no use. So those need only have a tenth left.
-// A repeat may get the same leases again, because an earlier answer has reached the worker.
+// If the next leases are that old too, the disk is slow and trying again is no use. So those need only have a tenth
+// left. A repeat may get the same leases again, because an earlier answer has reached the worker.
 bool AreTooOld(const storage::v1::LeaseOutcome& leases, const DequeueCall& dequeue, const Protocol& protocol,
                absl::Time now) {
   if (dequeue.withheld && leases.delivery() > 0) return false;

@@ -47,7 +47,8 @@ inline const std::map<std::string_view, std::string_view> kPinnedGrammar = {
     {"enqueue", R"($queue $task (||$task|$task $task $task) atomic: $bool dedup_window_us: (0|1|20)000000
         max_attempts: (0|2|4) [3 $call] [6 temporary: $bool (||||run_of: $schedule)])"},
     {"task", R"(tasks {task_id: '($id|$id|$id|$old)' $content (|||delay_us: $span)
-        [3 (|$group) (||priority: (1|9)) (||||ttl_us: $span)] [5 (||||time_limit_us: $span) (||set: $set|[6 $key])][10 (|request: $serial|request: $serial|request: 1) (||||webhook_id: 'w')]})"},
+        [3 (|$group) (||priority: (1|9)) (||||ttl_us: $span)] [5 (||||time_limit_us: $span) (||set: $set|[6 $key])]
+        [10 (|request: $serial|request: $serial|request: 1) (||||webhook_id: 'w')]})"},
     {"content", R"(payload: (''|'x'|'x'|'x'|'x'|('\377'|'$long'))
         (||||headers {name: 'fila-revoke-key' value: 's/r(0|1|2|$id)'}) [6 (||||traceparent: 'p' tracestate: 's')])"},
     {"key", "replace_key: 'k(0|1)' (|max_delay_us: $span)"},

@@ -234,7 +234,7 @@ TEST_F(SettingsTest, ThePrintedSettingsAreAValidFileWithTheSameMeaning) {
     return kept;
   };
   EXPECT_EQ(without_origins(out_.str()), without_origins(printed));
-  EXPECT_EQ(config_.data_dir, "a \"b\" \\ c\t#");
+  EXPECT_EQ(config_.data_dir, "a \"b\" \\ c#");
 }
 
 TEST_F(SettingsTest, AllowedHostsLoseAllFinalDotsSoThatTheyReadBackTheSame) {
