@@ -39,7 +39,7 @@ class CheckpointChecks(HistoryChecks):
         self.expected["leases"].remove(running)
         late = {"task_id": "running", "lease_token": running["lease_token"], "checkpoint": encoded(b"late"),
                 "checkpoint_number": 4}
-        self.nodes.call("Nack", queue=queue, leases=[late])
+        self.nodes.call("Nack", queue=queue, leases=[late], delay="0s")
         self.nodes.call("RedriveTasks", queue=queue, task_ids=["dead"])
         self.assertEqual({task["task_id"]: task["checkpoint"] for task in self.take(queue)}, CHECKPOINTS)
 

@@ -77,7 +77,7 @@ class CheckpointContents(HistoryContents):
             self._nack(self._lease(queue), "DELAYED", delay=f"{DAY}s", reason="the gateway is down")
         for task_id in ("leased", "ready"):
             self._add(queue, task_id)
-            self._nack(self._lease(queue), "READY", reason="the gateway is down")
+            self._nack(self._lease(queue), "READY", reason="the gateway is down", delay="0s")
             if task_id == "leased":
                 self._hold(self._lease(queue))
         self._add(queue, "scheduled", "DELAYED", delay=f"{DAY}s")

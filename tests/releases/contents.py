@@ -81,7 +81,8 @@ class Contents:
         for task_id in ("dead", "redriven"):
             self._add(queue, task_id, headers={"kind": task_id})
             for attempt in range(1, MAX_ATTEMPTS + 1):
-                self._nack(self._lease(queue), "READY" if attempt < MAX_ATTEMPTS else "DEAD", reason=f"fault {attempt}")
+                self._nack(self._lease(queue), "READY" if attempt < MAX_ATTEMPTS else "DEAD", reason=f"fault {attempt}",
+                           delay="0s")
         self._add(queue, "retried-later")
         self._nack(self._lease(queue), "DELAYED", delay=f"{3 * DAY}s", reason="not yet")
 
@@ -91,7 +92,7 @@ class Contents:
         released, retried = self._lease(queue), self._lease(queue)
         self._lease(queue, lease_duration="1s")
         wait_until("a lease has expired", lambda: self._nodes.task(queue, "timed-out")["attempts"])
-        self._nack(retried, "READY", reason="once more")
+        self._nack(retried, "READY", reason="once more", delay="0s")
         self._nack(released, "READY", not_begun=True)
         assert self._nodes.call("RedriveTasks", queue=queue, task_ids=["redriven"])["redriven"] == "1"
         self._states[queue, "redriven"] = "READY"

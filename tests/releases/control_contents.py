@@ -39,7 +39,7 @@ class ControlContents(WorkflowContents):
 
     def _add_keys(self, queue):
         self._add(queue, "delivered", replace_key="delivered")
-        self._update("Nack", self._lease(queue), {"progress": {"done": 3, "total": 10}})
+        self._update("Nack", self._lease(queue), {"progress": {"done": 3, "total": 10}}, delay="0s")
         self._add(queue, "ready", replace_key="ready")
         for task_id, state in (("draft", "CANCELLED"), ("delayed", "DELAYED")):
             self._add(queue, task_id, state, replace_key="delayed", delay=f"{7 * DAY}s", max_delay=f"{DAY}s")

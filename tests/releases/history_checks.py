@@ -81,6 +81,6 @@ class HistoryChecks(ControlChecks):
         older, newer = (leased for leased in self.expected["leases"] if leased["queue"] == queue)
         for leased in older, newer:
             self.expected["leases"].remove(leased)
-            self.assertEqual(self.nodes.settle("Nack", leased), "ACK_STATUS_OK")
+            self.assertEqual(self.nodes.settle("Nack", leased, delay="0s"), "ACK_STATUS_OK")
         self.assertEqual(self.nodes.drain(queue), ["newer"])
         self.assertEqual(self.nodes.task(queue, "older")["task"]["replaced_by"], "newer")

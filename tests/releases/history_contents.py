@@ -44,7 +44,7 @@ class HistoryContents(ControlContents):
         wait_until("the purged task is in the history", lambda: self._nodes.history(queue))
         self._add(queue, "bill", **BILL, **TRACE)
         for stack_trace in STACK_TRACES:
-            self._nack(self._lease(queue), "READY", reason="once more", stack_trace=stack_trace)
+            self._nack(self._lease(queue), "READY", reason="once more", stack_trace=stack_trace, delay="0s")
         self._ack(self._lease(queue))
         self._add(queue, "private")
         self._ack(self._lease(queue))
@@ -73,7 +73,7 @@ class HistoryContents(ControlContents):
             self._add(queue, task_id)
         for _ in range(2):
             for leased in self._lease(queue), self._lease(queue):
-                self._nack(leased, "READY")
+                self._nack(leased, "READY", delay="0s")
 
     def _add_outrun_key(self, queue):
         """Two tasks with one key are leased."""

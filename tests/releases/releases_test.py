@@ -186,7 +186,13 @@ class StoredData:
             self.nodes.call("ResumeQueue", queue=queue)
         for enqueue in self.expected["enqueues"]:
             first = {name: enqueue["receipt"][name] for name in ("task_id", "epoch", "index")}
-            self.assert_has(self.nodes.call("Enqueue", **enqueue["request"])["receipt"], {**first, "duplicate": True})
+            found = self.nodes.task(enqueue["request"]["queue"], first["task_id"], 1)
+            if state_of(found) in ("dead", "cancelled") and not found["task"].get("replaced_by"):
+                with self.assertRaises(grpc.RpcError) as refusal:
+                    self.nodes.call("Enqueue", **enqueue["request"])
+                self.assertIn("nothing was added", refusal.exception.details())
+            else:
+                self.assert_has(self.nodes.call("Enqueue", **enqueue["request"])["receipt"], {**first, "duplicate": True})
             with self.assertRaises(grpc.RpcError) as refusal:
                 self.nodes.call("Enqueue", queue=enqueue["request"]["queue"],
                                 task={**enqueue["request"]["task"], "payload": "b3RoZXI="})
