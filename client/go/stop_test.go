@@ -154,9 +154,8 @@ func TestHandlersThatAreStuckInTurnDoNotAddUp(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			node := startNode(t)
 			worker.Client, worker.Queue = dial(t, fila.Config{}, node), "mail"
-			worker.Handler = func(ctx context.Context, _ *fila.Delivery) ([]byte, error) {
-				<-ctx.Done()
-				time.Sleep(20 * time.Millisecond) // it is slow to stop
+			worker.Handler = func(context.Context, *fila.Delivery) ([]byte, error) {
+				time.Sleep(20 * time.Millisecond) // it ignores its time limit
 				return nil, nil
 			}
 			start(t, worker)
