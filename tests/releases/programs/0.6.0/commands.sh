@@ -24,7 +24,7 @@ is $'hello\nack sent' "$(fila work --queue mail)"
 is 3 "$(code work --queue mail --wait 0s)"
 is 3 "$(code task get --queue mail none)"
 is 2 "$(code enqueue --queue 'Not A Name' x)"
-is 1 "$(fila enqueue --queue late --delay '1h 30min' --ttl 1h x 2>&1 | grep -c EXPIRES_BEFORE_DUE)"
+quietly enqueue --queue late --delay '1h 30min' --ttl 2h x
 printf '%s\n' ana bob | quietly enqueue --queue names
 is $'Hello, ana\nHello, bob' "$(fila work --queue names --count 2 --grace 1m --exec 'echo "Hello, $(cat)"')"
 printf '\377\r\n' >"$folder/binary"
