@@ -61,7 +61,7 @@ class CanStop(unittest.TestCase):
 
     def test_what_waiting_cannot_cure_fails_at_once(self) -> None:
         cluster = self.enterContext(Cluster((1,)).guard("secret", caller("nobody", "secret")))
-        self.assertIn("0 of 1 nodes would go on", self.check(cluster, 1, 1, "--wait", "1h"))
+        self.assertIn("0 of 1 node would go on", self.check(cluster, 1, 1, "--wait", "1h"))
         self.assertIn("has no node 2", self.check(cluster, 2, 3, "--wait", "1h"))
         self.assertIn("--wait", self.check(cluster, 1, 2, "--wait", "soon"))
         del cluster.environment["FILA_CLIENT_TOKEN_FILE"]

@@ -76,7 +76,7 @@ def _new_tasks(request: Any) -> Iterable[Any]:
     if isinstance(request, queue_pb2.EnqueueRequest):
         return [request.task]
     if isinstance(request, queue_pb2.EnqueueBatchRequest):
-        return request.tasks
+        return list(request.tasks)
     return [request] if isinstance(request, schedule_pb2.RunScheduleRequest) else []
 
 

@@ -12,6 +12,7 @@ import json
 import re
 import sys
 import unittest
+import uuid
 import urllib.parse
 
 import grpc
@@ -209,7 +210,8 @@ class Permissions(unittest.TestCase):
 
     def prepare(self):
         """Puts back what an admitted call may have deleted."""
-        for name in ("Enqueue", "CreateSchedule", "OpenSet"):
+        self.assertEqual(self.over_grpc("Enqueue", MAIL | {"task": TASK | {"request_id": uuid.uuid4().hex}}, ROOT), Code.OK)
+        for name in ("CreateSchedule", "OpenSet"):
             self.assertEqual(self.over_grpc(name, CASES[name][0].request, ROOT), Code.OK, name)
 
     def fail_a_task(self):
