@@ -75,7 +75,8 @@ export class Batches {
     const queue = tasks.every((task) => task.queue === tasks[0].queue) ? tasks[0].queue : "-";
     const requestId = newId(), entries = tasks.map((task) => entryOf(task, requestId));
     const messages = entries.map(({message}, at) => ({...message, queue: queue === "-" ? tasks[at].queue : undefined}));
-    const {results} = await this.calls.call<{results: Result[]}>("POST", `queues/${queue}/tasks:batch`, {tasks: messages, atomic: true});
+    const {results} = await this.calls.call<{results: Result[]}>("POST", `queues/${queue}/tasks:batch`, {tasks: messages, atomic: true},
+      {identified: messages});
     const outcomes = entries.map((entry, at) => outcomeOf(tasks[at].queue, entry, results[at]));
     if (outcomes.every(isReceipt)) return outcomes;
     throw outcomes.find((each) => !isReceipt(each));
@@ -174,6 +175,7 @@ class Line {
           if (!batch.length) throw new Error("all its callers have given up");
           return {tasks: batch.map((each) => each.entry.message)};
         },
+        identified: batch.map((each) => each.entry.message),
         onDoubt: () => batch.forEach((each) => each.maybeDone = true),
         onFailure: (error) => batch.forEach((each) => this.noteFailure(each, error)),
       });

@@ -37,6 +37,8 @@ export interface CallOptions {
   onTry?: () => object;
   /** Called after each try that has failed. */
   onFailure?: (error: FilaError) => void;
+  /** The parts of the request to which the library has given a request_id. */
+  identified?: readonly {request_id?: unknown}[];
 }
 
 export class Calls {
@@ -110,6 +112,10 @@ export class Calls {
           signal?.throwIfAborted();
           if (!(error instanceof FilaError)) throw error;
           options.onFailure?.(error);
+          if (dropRequestIds(error, options)) {
+            body = this.bodyFor(request);
+            continue;
+          }
           if (now() >= slowAt) patience *= 2;
           const delay = Math.max(jitter(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
           if (!error.temporary || now() + delay > began + wait + timeForRepeats(timeout)) throw final(error, maybeDone, now() - began);
@@ -177,6 +183,13 @@ export class Calls {
     this.warnedAt = now();
     this.logger.warn(`fila: calls have to wait: ${error.message}`);
   }
+}
+
+/** During an upgrade, a node of 0.6.0 refuses the field over HTTP, though it ignores it over gRPC. Returns whether to try again. */
+function dropRequestIds(error: FilaError, {identified = []}: CallOptions): boolean {
+  if (!error.message.includes('"request_id" is no field') || !identified.some((part) => part.request_id)) return false;
+  for (const part of identified) part.request_id = undefined;
+  return true;
 }
 
 /** How long the node may take on purpose. It accepts a duration in both of these forms. */

@@ -89,7 +89,8 @@ export class Schedules {
   /** Adds its task now, in addition to its ticks, and returns the id of that task. */
   async run(name: string): Promise<string> {
     const id = newId();
-    await this.calls.call("POST", `schedules/${nameOf("schedule", name)}:run`, {task_id: id, request_id: FIRST_REQUEST});
+    const request = {task_id: id, request_id: FIRST_REQUEST};
+    await this.calls.call("POST", `schedules/${nameOf("schedule", name)}:run`, request, {identified: [request]});
     return id;
   }
 

@@ -62,7 +62,7 @@ export interface Receipt {
 }
 
 /** @internal A NewTask of the API. */
-export type Message = Record<string, unknown> & {task_id?: string; replace_key?: string};
+export type Message = Record<string, unknown> & {task_id?: string; request_id?: string; replace_key?: string};
 
 /** @internal */
 export function labelOf(name: string, value: unknown): string {

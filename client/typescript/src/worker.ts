@@ -332,7 +332,7 @@ export class Worker {
 }
 limitArguments(Worker.prototype, {stop: 0});
 
-/** For a handler that was told to stop, and whose outcome does not count. Its task goes back, unless the cluster has it already. */
+/** What to report when a stopped handler's own outcome does not count: the task goes back, unless its lease is already over. */
 function afterEnd({attempt, state}: Running): Outcome | undefined {
   return state === "hurried" ? attempt.returned(STOPPED) : undefined;
 }

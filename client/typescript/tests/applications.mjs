@@ -338,8 +338,11 @@ export async function allWorkersShareAThreadWithoutPreloads() {
   }
 }
 
-export async function twoHandlersForOneQueueGetAWarning() {
-  assert.deepEqual([never, never, turn].map((handler) => queue.work(handler) && warnings.length), [0, 0, 1]);
+export async function twoHandlersForOneQueueAreRefused() {
+  const closure = () => () => never(), other = client.queue(`${queue.name}-closures`);
+  for (const handler of [never, never]) queue.work(handler);
+  assert.throws(() => queue.work(turn), /has two handlers/);
+  assert.deepEqual([closure(), closure()].map((handler) => other.work(handler) && warnings.length), [0, 1]);
   await client.close();
 }
 

@@ -22,6 +22,10 @@ export interface CallOptions {
     onTry?: () => object;
     /** Called after each try that has failed. */
     onFailure?: (error: FilaError) => void;
+    /** The parts of the request to which the library has given a request_id. */
+    identified?: readonly {
+        request_id?: unknown;
+    }[];
 }
 export declare class Calls {
     readonly cluster: Cluster;

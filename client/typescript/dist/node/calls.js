@@ -91,6 +91,10 @@ class Calls {
                     if (!(error instanceof errors_js_1.FilaError))
                         throw error;
                     options.onFailure?.(error);
+                    if (dropRequestIds(error, options)) {
+                        body = this.bodyFor(request);
+                        continue;
+                    }
                     if ((0, timers_js_1.now)() >= slowAt)
                         patience *= 2;
                     const delay = Math.max((0, timers_js_1.jitter)(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
@@ -169,6 +173,14 @@ class Calls {
     }
 }
 exports.Calls = Calls;
+/** During an upgrade, a node of 0.6.0 refuses the field over HTTP, though it ignores it over gRPC. Returns whether to try again. */
+function dropRequestIds(error, { identified = [] }) {
+    if (!error.message.includes('"request_id" is no field') || !identified.some((part) => part.request_id))
+        return false;
+    for (const part of identified)
+        part.request_id = undefined;
+    return true;
+}
 /** How long the node may take on purpose. It accepts a duration in both of these forms. */
 function waitOf(request) {
     const asked = request?.wait;

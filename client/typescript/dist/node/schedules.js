@@ -48,7 +48,8 @@ class Schedules {
     /** Adds its task now, in addition to its ticks, and returns the id of that task. */
     async run(name) {
         const id = (0, ids_js_1.newId)();
-        await this.calls.call("POST", `schedules/${(0, encoding_js_1.nameOf)("schedule", name)}:run`, { task_id: id, request_id: ids_js_1.FIRST_REQUEST });
+        const request = { task_id: id, request_id: ids_js_1.FIRST_REQUEST };
+        await this.calls.call("POST", `schedules/${(0, encoding_js_1.nameOf)("schedule", name)}:run`, request, { identified: [request] });
         return id;
     }
     /** The tasks that it has added stay. */

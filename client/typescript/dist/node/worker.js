@@ -296,7 +296,7 @@ class Worker {
 }
 exports.Worker = Worker;
 (0, options_js_1.limitArguments)(Worker.prototype, { stop: 0 });
-/** For a handler that was told to stop, and whose outcome does not count. Its task goes back, unless the cluster has it already. */
+/** What to report when a stopped handler's own outcome does not count: the task goes back, unless its lease is already over. */
 function afterEnd({ attempt, state }) {
     return state === "hurried" ? attempt.returned(keeper_messages_js_1.STOPPED) : undefined;
 }

@@ -46,7 +46,7 @@ export class Batches {
         const queue = tasks.every((task) => task.queue === tasks[0].queue) ? tasks[0].queue : "-";
         const requestId = newId(), entries = tasks.map((task) => entryOf(task, requestId));
         const messages = entries.map(({ message }, at) => ({ ...message, queue: queue === "-" ? tasks[at].queue : undefined }));
-        const { results } = await this.calls.call("POST", `queues/${queue}/tasks:batch`, { tasks: messages, atomic: true });
+        const { results } = await this.calls.call("POST", `queues/${queue}/tasks:batch`, { tasks: messages, atomic: true }, { identified: messages });
         const outcomes = entries.map((entry, at) => outcomeOf(tasks[at].queue, entry, results[at]));
         if (outcomes.every(isReceipt))
             return outcomes;
@@ -137,6 +137,7 @@ class Line {
                         throw new Error("all its callers have given up");
                     return { tasks: batch.map((each) => each.entry.message) };
                 },
+                identified: batch.map((each) => each.entry.message),
                 onDoubt: () => batch.forEach((each) => each.maybeDone = true),
                 onFailure: (error) => batch.forEach((each) => this.noteFailure(each, error)),
             });

@@ -80,6 +80,10 @@ export class Calls {
                     if (!(error instanceof FilaError))
                         throw error;
                     options.onFailure?.(error);
+                    if (dropRequestIds(error, options)) {
+                        body = this.bodyFor(request);
+                        continue;
+                    }
                     if (now() >= slowAt)
                         patience *= 2;
                     const delay = Math.max(jitter(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
@@ -154,6 +158,13 @@ export class Calls {
         this.warnedAt = now();
         this.logger.warn(`fila: calls have to wait: ${error.message}`);
     }
+}
+function dropRequestIds(error, { identified = [] }) {
+    if (!error.message.includes('"request_id" is no field') || !identified.some((part) => part.request_id))
+        return false;
+    for (const part of identified)
+        part.request_id = undefined;
+    return true;
 }
 function waitOf(request) {
     const asked = request?.wait;

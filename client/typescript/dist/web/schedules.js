@@ -39,7 +39,8 @@ export class Schedules {
     }
     async run(name) {
         const id = newId();
-        await this.calls.call("POST", `schedules/${nameOf("schedule", name)}:run`, { task_id: id, request_id: FIRST_REQUEST });
+        const request = { task_id: id, request_id: FIRST_REQUEST };
+        await this.calls.call("POST", `schedules/${nameOf("schedule", name)}:run`, request, { identified: [request] });
         return id;
     }
     async delete(name) {
