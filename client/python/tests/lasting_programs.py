@@ -241,11 +241,11 @@ def breaks(kind):
     def start(thread, start=threading.Thread.start):
         return broken() if thread.name.startswith(f"fila-{QUEUE}") else start(thread)
 
-    def call(calls, request, call=fila._calls.Calls.call, **options):
-        return broken() if isinstance(request, failing) else call(calls, request, **options)
+    def repeat(calls, request, *arguments, repeat=fila._calls.Calls._repeat, **options):
+        return broken() if isinstance(request, failing) else repeat(calls, request, *arguments, **options)
 
     failing = {"ack": queue_pb2.AckRequest, "extension": queue_pb2.ExtendLeaseRequest}.get(kind, ())
-    fila._calls.Calls.call = call
+    fila._calls.Calls._repeat = repeat
     if kind == "thread":
         threading.Thread.start = start
     add(1, time_limit=None)

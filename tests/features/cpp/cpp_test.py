@@ -182,7 +182,7 @@ class Programs(unittest.TestCase):
             self.assertEqual((int(progress["done"]), int(progress["total"]), progress["note"]), (3, 10, "rows"))
             self.cluster.fila("task", "cancel", "--queue", self.queue, "long")
             self.assertRegex(self.play("wait", "long")[1], "^FAILED_PRECONDITION TASK_CANCELLED ")
-        self.assertIn("task long: attempt 1 is done, but too late", self.log)
+        self.assertIn("task long: attempt 1 failed, but too late", self.log)
 
     def fill(self, queue):
         self.cluster.fila("queue", "create", queue, "--max-tasks", "1")
