@@ -7,6 +7,7 @@
 #include "client/cpp/base/process.h"
 #include "client/cpp/base/warning_log.h"
 #include "client/cpp/work/shutdown_signals.h"
+#include "client/cpp/work/sure_handler.h"
 #include "client/cpp/work/worker_core.h"
 
 namespace fila::client {
@@ -18,6 +19,7 @@ Verdict AfterStop(Verdict verdict) {
 }
 
 HandlerThread::Handler WithoutLateDone(Worker::StoppableHandler handler) {
+  if (handler.target<SureHandler>() != nullptr) return handler;
   return [handler = std::move(handler)](const v1::LeasedTask& task, const std::stop_token& stop) {
     Verdict verdict = handler(task, stop);
     return stop.stop_requested() ? AfterStop(std::move(verdict)) : std::move(verdict);

@@ -22,6 +22,7 @@
 #include "client/cli/work/left_behind.h"
 #include "client/cli/work/task_printer.h"
 #include "client/cli/work/turns.h"
+#include "client/cpp/work/sure_handler.h"
 #include "common/proto/proto_time.h"
 #include "common/text/plural.h"
 #include "fila/worker.h"
@@ -414,17 +415,16 @@ int RunWork(const Common& common, const WorkSettings& settings, Console& console
     return wrong_use ? kExitWrongUse : kExitFailed;
   }
   client::Client client(OptionsOf(common));
-  client::Worker worker(
-      client, WorkerOptionsOf(settings),
-      [&](const v1::LeasedTask& task, const std::stop_token& stop) {
-        Verdict verdict = handler.Handle(task, stop, worker);
-        if (!handler.usable()) worker.Stop();
-        return verdict;
-      },
-      [&](const v1::LeasedTask& task, const Verdict& verdict, const client::Settlement& settlement) {
-        handler.Report(task, verdict, settlement);
-        if (!handler.usable()) worker.Stop();
-      });
+  client::Worker worker(client, WorkerOptionsOf(settings),
+                        client::SureHandler{[&](const v1::LeasedTask& task, const std::stop_token& stop) {
+                          Verdict verdict = handler.Handle(task, stop, worker);
+                          if (!handler.usable()) worker.Stop();
+                          return verdict;
+                        }},
+                        [&](const v1::LeasedTask& task, const Verdict& verdict, const client::Settlement& settlement) {
+                          handler.Report(task, verdict, settlement);
+                          if (!handler.usable()) worker.Stop();
+                        });
   const std::stop_callback on_stopping(worker.stopping_token(), [&handler] { handler.AnnounceStop(); });
   signals.OnStop(
       [&] {
