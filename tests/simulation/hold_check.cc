@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/lookup.h"
 #include "server/queue/views/demand.h"
 #include "server/queue/views/holds.h"

@@ -92,7 +92,8 @@ bool QueueOracle::HasRunningTwin(const Task& task) const {
 bool QueueOracle::FollowHolds(const storage::v1::LeaseOutcome* leased) {
   auto freed = std::exchange(freed_keys_, {});
   std::map<uint64_t, Task*> waiting;  // by place
-  for (auto& [name, task] : tasks_) {
+  for (auto& named : tasks_) {
+    Task& task = named.second;
     if (task.state != Task::State::kReady || task.replace_key.empty()) continue;
     const auto is_twin = [&](const storage::v1::LeasedTaskOutcome& one) {
       const auto other = tasks_.find(KeyOf(leased->queue(), one.task_id()));
