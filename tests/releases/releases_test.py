@@ -192,7 +192,8 @@ class StoredData:
                     self.nodes.call("Enqueue", **enqueue["request"])
                 self.assertIn("nothing was added", refusal.exception.details())
             else:
-                self.assert_has(self.nodes.call("Enqueue", **enqueue["request"])["receipt"], {**first, "duplicate": True})
+                receipt = self.nodes.call("Enqueue", **enqueue["request"])["receipt"]
+                self.assert_has(receipt, {**first, "duplicate": True})
             with self.assertRaises(grpc.RpcError) as refusal:
                 self.nodes.call("Enqueue", queue=enqueue["request"]["queue"],
                                 task={**enqueue["request"]["task"], "payload": "b3RoZXI="})

@@ -210,7 +210,8 @@ class Permissions(unittest.TestCase):
 
     def prepare(self):
         """Puts back what an admitted call may have deleted."""
-        self.assertEqual(self.over_grpc("Enqueue", MAIL | {"task": TASK | {"request_id": uuid.uuid4().hex}}, ROOT), Code.OK)
+        again = TASK | {"request_id": uuid.uuid4().hex}
+        self.assertEqual(self.over_grpc("Enqueue", MAIL | {"task": again}, ROOT), Code.OK)
         for name in ("CreateSchedule", "OpenSet"):
             self.assertEqual(self.over_grpc(name, CASES[name][0].request, ROOT), Code.OK, name)
 
