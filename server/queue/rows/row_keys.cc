@@ -78,7 +78,6 @@ std::string_view LaneNameKey(uint32_t lanes, uint32_t priority, std::string_view
   return key->append(group);
 }
 
-// Higher priorities come first.
 // A replace key has no control characters, so the zero ends it.
 std::string_view HeldKey(uint32_t queue, std::string_view replace_key, uint64_t sequence, std::string* key) {
   NameKey(RowKind::kHeld, queue, replace_key, key);
@@ -88,6 +87,7 @@ std::string_view HeldKey(uint32_t queue, std::string_view replace_key, uint64_t 
   return *key;
 }
 
+// Higher priorities come first.
 std::string_view TurnKey(uint32_t lanes, uint32_t priority, uint64_t turn, std::string* key) {
   StartKey(RowKind::kTurn, key);
   RowWriter writer(key);
