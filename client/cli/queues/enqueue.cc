@@ -56,7 +56,7 @@ constexpr size_t kWindowBytesFirst = size_t{256} << 10;
 constexpr size_t kWindowBytesMin = size_t{32} << 10;
 constexpr size_t kBytesBesidePayload = 48;  // mostly the id
 constexpr size_t kReceiptBytes = 8 << 10;   // write receipts at this size, or when all answers are in
-// How long a first line such as "{" waits for the lines that show whether it begins a JSON document.
+// How long a line such as "{" waits for the lines that show whether it begins a JSON document.
 constexpr std::chrono::seconds kLookAheadTime{2};
 constexpr size_t kLookAheadLinesMax = 100;
 
@@ -289,8 +289,8 @@ bool NextLineComesWithin(std::chrono::seconds time, LineReader& reader, const Co
 }
 
 Ending RefuseDocument(OrderedSender& sender, bool sent_some) {
-  sender.Say(absl::StrCat("stdin is a JSON document of several lines, and each line would become a task; ",
-                          sent_some ? "only its first lines were sent" : "nothing was added",
+  sender.Say(absl::StrCat("stdin has a JSON document of several lines, and each line would become a task; ",
+                          sent_some ? "the rest was not sent" : "nothing was added",
                           ". For one task, use --file FILE or --file -. For one per element of an array, pipe it "
                           "through jq -c '.[]', and for one per document, through jq -c ."));
   return sent_some ? Ending::kUnreadable : Ending::kDocument;

@@ -1,5 +1,8 @@
 #include "client/cli/queues/indented_json.h"
 
+#include <tuple>
+#include <utility>
+
 #include "common/text/text_file.h"
 #include "nlohmann/json.hpp"
 
@@ -13,7 +16,8 @@ enum class JsonExtent { kWhole, kBeginning, kNone };
 
 JsonExtent JsonExtentOf(const std::string& text) {
   try {
-    return nlohmann::json::parse(text).is_structured() ? JsonExtent::kWhole : JsonExtent::kNone;
+    std::ignore = nlohmann::json::parse(text);
+    return JsonExtent::kWhole;
   } catch (const nlohmann::json::parse_error& error) {
     return error.byte > text.size() ? JsonExtent::kBeginning : JsonExtent::kNone;
   } catch (const nlohmann::json::exception&) {
@@ -24,17 +28,19 @@ JsonExtent JsonExtentOf(const std::string& text) {
 }  // namespace
 
 IndentedJson::Finding IndentedJson::Add(std::string_view line) {
-  if (finding_ != Finding::kUnsure) return finding_;
+  if (seen_ == Seen::kOtherText) return Finding::kLines;
   line = WithoutMark(line);
-  const size_t first = line.find_first_not_of(" \t\r");
-  if (first == std::string_view::npos) return finding_;
-  if (!begun() && line[first] != '{' && line[first] != '[') return finding_ = Finding::kLines;
+  const size_t last = line.find_last_not_of(" \t\r");
+  if (last == std::string_view::npos) return seen_ == Seen::kNothing || begun() ? Finding::kUnsure : Finding::kLines;
+  // Parsing every line would slow down large inputs.
+  if (seen_ == Seen::kJson && !begun() && (line[last] == '}' || line[last] == ']')) return Finding::kLines;
   text_.append(line).push_back('\n');
   ++lines_;
   const JsonExtent extent = JsonExtentOf(text_);
-  if (extent == JsonExtent::kBeginning && lines_ < kDocumentLinesMin) return finding_;
+  if (extent == JsonExtent::kBeginning && lines_ < kDocumentLinesMin) return Finding::kUnsure;
   text_ = {};
-  return finding_ = extent != JsonExtent::kNone && lines_ > 1 ? Finding::kDocument : Finding::kLines;
+  seen_ = extent == JsonExtent::kNone ? Seen::kOtherText : Seen::kJson;
+  return std::exchange(lines_, 0) > 1 && extent != JsonExtent::kNone ? Finding::kDocument : Finding::kLines;
 }
 
 }  // namespace fila::cli

@@ -167,9 +167,16 @@ class Documents(Case):
             self.assertEqual((code, self.tasks()), (2, []), text[:50])
             self.assertRegex(said, r"nothing was added.*--file.*jq -c '\.\[\]'")
 
+    def test_end_the_input_also_after_documents_of_one_line(self) -> None:
+        for before in "{}", '"text"\n[]\nnull\n7':
+            text = f"{before}\n{json.dumps({'to': ['ana']}, indent=2)}\nlast\n"
+            payloads, said = self.enqueued(text.encode())
+            self.assertEqual(payloads, before.encode().split(b"\n"))
+            self.assertIn("has a JSON document of several lines", said)
+
     def test_are_not_seen_in_other_lines(self) -> None:
         for text in ('{"n": 1}\n{"n": 2}', "[1]\n[2]", "[INFO] one\n[INFO] two", "{name} is\n}", "{", "[\nword\n]",
-                     '{"cut": "sho\nrt"}', '{"cut": 1\n{"n": 2}', "[1,\n2\nthree", "log\n{\n}"):
+                     '{"cut": "sho\nrt"}', '{"cut": 1\n{"n": 2}', "[1,\n2\nthree", "log\n{\n}", "1\nlog\n{\n}"):
             self.assertEqual(self.enqueued(text.encode()), (text.encode().split(b"\n"), ""))
 
     def test_hold_up_no_slow_pipe(self) -> None:
