@@ -364,6 +364,7 @@ absl::StatusOr<v1::RedriveTasksResponse> Client::RedriveTasks(v1::RedriveTasksRe
 
 absl::StatusOr<v1::RerunTaskResponse> Client::RerunTask(v1::RerunTaskRequest request) {
   if (request.new_task_id().empty()) request.set_new_task_id(MakeUuid());
+  if (request.request_id().empty()) request.set_request_id(MakeUuid());
   return Make(parts(), Effect::kWrite, StartRerunTask, std::move(request));
 }
 

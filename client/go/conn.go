@@ -245,7 +245,7 @@ func missingIDs(request proto.Message) []*string {
 	case *filapb.RedriveTasksRequest:
 		ids = append(ids, &request.RequestId)
 	case *filapb.RerunTaskRequest:
-		ids = append(ids, &request.NewTaskId)
+		ids = append(ids, &request.NewTaskId, &request.RequestId)
 	case *filapb.RunScheduleRequest:
 		ids = append(ids, &request.TaskId, &request.RequestId)
 	}

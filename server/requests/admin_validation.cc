@@ -115,6 +115,7 @@ Refusal CheckGetTaskStatus(const v1::GetTaskStatusRequest& request, std::string*
 
 Refusal PlanRerun(const v1::RerunTaskRequest& request, const ApiSettings&, std::string* new_task_id) {
   if (Refusal refusal = CheckQueueAndTaskId(request)) return refusal;
+  if (Refusal refusal = CheckRequestId(request.request_id())) return refusal;
   *new_task_id = request.new_task_id().empty() ? MakeUuid() : request.new_task_id();
   if (!IsTaskId(*new_task_id)) return BadTaskId("new_task_id");
   return std::nullopt;
@@ -122,11 +123,12 @@ Refusal PlanRerun(const v1::RerunTaskRequest& request, const ApiSettings&, std::
 
 // The copy has no replace key, or an old payload would replace a newer one.
 std::string RerunOf(const std::string& queue, storage::v1::TaskDetails kept, const std::string& new_task_id,
-                    const ApiSettings& settings) {
+                    std::string_view request_id, const ApiSettings& settings) {
   storage::v1::Command made;
   FillCommand(queue, settings, made.mutable_enqueue());
   storage::v1::TaskToAdd* task = made.mutable_enqueue()->add_tasks();
   task->set_task_id(new_task_id);
+  task->set_request(HashOfRequestId(request_id));
   task->set_payload(std::move(*kept.mutable_payload()));
   task->mutable_headers()->Swap(kept.mutable_headers());
   task->set_priority(kept.priority());

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "fila/storage/v1/task.pb.h"
 #include "fila/v1/admin.pb.h"
@@ -33,7 +34,7 @@ Refusal CheckGetTaskStatus(const v1::GetTaskStatusRequest& request, std::string*
 Refusal PlanRerun(const v1::RerunTaskRequest& request, const ApiSettings& settings, std::string* new_task_id);
 // The command that adds a copy of `kept`.
 std::string RerunOf(const std::string& queue, storage::v1::TaskDetails kept, const std::string& new_task_id,
-                    const ApiSettings& settings);
+                    std::string_view request_id, const ApiSettings& settings);
 
 Refusal PlanListTasks(const v1::ListTasksRequest& request, storage::v1::TaskQuery* query);
 // The query is that for the first part.

@@ -29,7 +29,7 @@ void EndedTasksAreKept(Story& s) {
   s.Call("GetTask", "task_id: '0' history_number: 1").Is("attempts.reason attempts.stack_trace", "no at line 1");
   s.Call("GetTaskStatus", "task_id: '0' consistency: READ_CONSISTENCY_LINEARIZABLE")
       .Is("state attempt", "TASK_STATE_ACKED 2");
-  s.Call("RerunTask", "task_id: '0' history_number: 1 new_task_id: 'copy'").Is("task_id", "copy");
+  s.Call("RerunTask", "task_id: '0' history_number: 1 new_task_id: 'copy' request_id: 'r'").Is("task_id", "copy");
   ExpectTaskFields(s, "$q", "copy", "READY", /*expires=*/false);
 
   const auto erase = [&](const std::string& choice) {

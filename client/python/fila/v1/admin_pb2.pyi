@@ -722,16 +722,18 @@ class ReleaseTasksResponse(_message.Message):
     def __init__(self, released: _Optional[int] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
 class RerunTaskRequest(_message.Message):
-    __slots__ = ["history_number", "new_task_id", "queue", "task_id"]
+    __slots__ = ["history_number", "new_task_id", "queue", "request_id", "task_id"]
     HISTORY_NUMBER_FIELD_NUMBER: _ClassVar[int]
     NEW_TASK_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
     history_number: int
     new_task_id: str
     queue: str
+    request_id: str
     task_id: str
-    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., history_number: _Optional[int] = ..., new_task_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., history_number: _Optional[int] = ..., new_task_id: _Optional[str] = ..., request_id: _Optional[str] = ...) -> None: ...
 
 class RerunTaskResponse(_message.Message):
     __slots__ = ["duplicate", "index", "task_id"]
