@@ -34,6 +34,7 @@ std::string RateIn(const Hold& hold) {
 }
 
 std::string DoingOf(const Hold::Holder& holder) {
+  if (holder.held()) return "waits for a running task with its debounce key";
   if (holder.state() == storage::v1::TASK_STATE_DELAYED) return "waits for its retry";
   if (holder.state() == storage::v1::TASK_STATE_READY) {
     return holder.suspect() ? "is a suspect and waits for a worker" : "is ahead of it";

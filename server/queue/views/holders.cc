@@ -90,6 +90,7 @@ std::optional<Hold::Holder> Holders::Describe(uint64_t sequence) const {
   holder.set_worker_id(row.worker_id.data(), row.worker_id.size());
   holder.set_state(StateOf(row));
   holder.set_suspect(row.suspicion != Suspicion::kNone);
+  holder.set_held(row.held);
   return holder;
 }
 

@@ -45,6 +45,15 @@ class SafeDefaults(Case):
         c.call("schedules/sync:run", {"task_id": "run", "request_id": "new"})
         self.assertEqual(self.ids("next"), ["step", "run"])
 
+    def test_a_rerun_can_use_the_id_of_the_cancelled_task(self):
+        c = self.cluster
+        c.fila("queue", "create", "reruns", "--keep-done", "1h")
+        c.add("reruns", "a")
+        c.fila("task", "cancel", "--queue", "reruns", "a")
+        self.assert_refused("TASK_ID_ENDED", "queues/reruns/tasks:rerun", {"task_id": "a", "new_task_id": "a"})
+        c.fila("task", "rerun", "--queue", "reruns", "a", "--new-id", "a")
+        self.assertEqual(self.ids("reruns"), ["a"])
+
     def test_a_nack_backs_off_unless_it_has_a_delay(self):
         c = self.cluster
         c.add("nacks", "a")
@@ -73,6 +82,17 @@ class SafeDefaults(Case):
         self.assertIn("Task draft is running", c.fila("task", "get", "--queue", "keys", "final"))
         c.settle("ack", draft)
         self.assertEqual(self.ids("keys"), ["final"])
+
+    def test_a_fifo_group_says_that_its_first_task_waits_for_a_key(self):
+        c = self.cluster
+        c.fila("queue", "create", "moved", "--ordered-groups", "yes")
+        c.add("moved", "draft", replace_key="doc", group="ana")
+        self.assertEqual(self.ids("moved"), ["draft"])
+        c.add("moved", "final", replace_key="doc", group="bob")
+        c.add("moved", "behind", group="bob")
+        self.assertEqual(self.ids("moved"), [])
+        self.assertIn("Task final waits for a running task with its debounce key",
+                      c.fila("task", "get", "--queue", "moved", "behind"))
 
     def test_bad_request_ids_and_webhook_ids_are_refused(self):
         for reason, task in (("REQUEST_ID_INVALID", {"request_id": "x" * 129}),
