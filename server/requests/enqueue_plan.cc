@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/uuid.h"
 #include "common/text/trace_context.h"
+#include "common/time/first_delay.h"
 #include "fila/storage/v1/command.pb.h"
 #include "server/common/consensus/crc32c.h"
 #include "server/requests/bounds.h"
@@ -143,7 +144,7 @@ Refusal CopyWebhookId(const v1::NewTask& task, TaskPlace place, const ApiSetting
 }
 
 Refusal CheckTtl(const storage::v1::TaskToAdd& task, TaskPlace place) {
-  const int64_t due_us = task.max_delay_us() > 0 ? std::min(task.delay_us(), task.max_delay_us()) : task.delay_us();
+  const int64_t due_us = FirstDelayUs(task.delay_us(), task.max_delay_us());
   if (task.ttl_us() == 0 || task.ttl_us() > due_us) return std::nullopt;
   return BadField(
       place.Field("ttl"), "EXPIRES_BEFORE_DUE",
@@ -177,6 +178,7 @@ Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& se
   if (Refusal refusal = CopyReplaceKey(task, place, out)) return refusal;
   if (Refusal refusal = CopyTrace(task, place, out)) return refusal;
   if (Refusal refusal = CopyWebhookId(task, place, settings, out)) return refusal;
+  // Naming the field costs an allocation, which a valid task is spared.
   if (CheckRequestId(task.request_id())) return CheckRequestId(task.request_id(), place.Field("request_id"));
   out->set_request(HashOfRequestId(task.request_id()));
   if (task.task_id().empty()) {

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/invariant.h"
+#include "common/time/first_delay.h"
 #include "server/queue/machine/task_events.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/content.h"
@@ -261,7 +262,7 @@ void Enqueuer::Redrive(CachedQueue* queue, const EnqueueView& command, const Tas
   }
   if (debouncer_.Handles(task) && task.replace_key == row->replace_key)
     debouncer_.MakeNewest(queue, task.task_id, *row);
-  const int64_t delay_us = task.max_delay_us > 0 ? std::min(task.delay_us, task.max_delay_us) : task.delay_us;
+  const int64_t delay_us = FirstDelayUs(task.delay_us, task.max_delay_us);
   states_.Revive(queue, task.task_id, row, Later(entry_.now_us, delay_us), &task);
 }
 

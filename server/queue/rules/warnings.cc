@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <string>
 
+#include "common/time/first_delay.h"
 #include "server/queue/apply_version.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/lookup.h"
@@ -58,7 +59,7 @@ storage::v1::WarningKind WarningOfPlanned(const storage::v1::EnqueueCommand& com
   const CachedQueue* queue = queues->Find(command.queue());
   TaskRow row;  // as if it were added at time 0
   row.state = TaskState::kDelayed;
-  row.due_us = std::min(task.delay_us(), task.max_delay_us() > 0 ? task.max_delay_us() : kNever);
+  row.due_us = FirstDelayUs(task.delay_us(), task.max_delay_us());
   row.expires_us = queue == nullptr ? task.ttl_us() : TimeToLive(*queue, task.ttl_us());
   return WarningOfAdded(row);
 }
