@@ -7,6 +7,7 @@ A task stays leased only if no node answers before a stopping worker gives up; o
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import inspect
 import logging
 import math
@@ -142,9 +143,13 @@ class Run:
 
 
 def _code_of(handler: Callable[..., object]) -> object:
-    """Closures, partials and methods of one function usually do the same work."""
+    """Closures, partials and methods of one function usually do the same work, unless they wrap different functions."""
     function = inspect.unwrap(getattr(handler, "func", handler))
-    return getattr(function, "__code__", type(function))
+    codes = [getattr(function, "__code__", type(function))]
+    for cell in getattr(function, "__closure__", None) or ():
+        with contextlib.suppress(ValueError, AttributeError):  # it is empty, or holds no function
+            codes.append(cell.cell_contents.__code__)
+    return codes
 
 
 def _refuse_rivals(workers: Sequence[Worker]) -> None:
@@ -159,7 +164,7 @@ def _refuse_rivals(workers: Sequence[Worker]) -> None:
         problem = f"queue {queue} has two handlers, {names}, and either can get any task; give each its own queue"
         if _code_of(other.handler) != _code_of(worker.handler):
             raise ValueError(problem)
-        log.warning("%s", problem)  # one decorator may have wrapped two functions
+        log.warning("%s", problem)  # they may differ in the values that they were given
 
 
 def _counts_late(task: Task, value: object) -> bool:

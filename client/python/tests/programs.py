@@ -252,10 +252,11 @@ def rivals():
 
     with running(fila.worker(QUEUE)(first), fila.worker(QUEUE)(functools.partial(first))):
         result_of("")
-    try:
-        fila.Client().run(fila.worker(QUEUE)(first), fila.worker(QUEUE)(second))
-    except ValueError as error:
-        print(error, file=sys.stderr)
+    for wrap in (lambda handler: handler), (lambda handler: lambda task: handler(task)):
+        try:
+            fila.Client().run(fila.worker(QUEUE)(wrap(first)), fila.worker(QUEUE)(wrap(second)))
+        except ValueError as error:
+            print(error, file=sys.stderr)
 
 
 def holds_the_gil():

@@ -82,7 +82,7 @@ class Programs(unittest.TestCase):
     def test_can_not_run_two_handlers_for_one_queue(self):
         log = self.run_program("rivals")
         self.assertRegex(log, r"queue rivals has two handlers, \S*first and \S*second")
-        self.assertEqual(log.count("two handlers"), 2, "a warning for the partial, and then the error")
+        self.assertEqual(log.count("two handlers"), 3, "a warning for the partial, and then the errors")
 
     def test_learn_why_a_task_that_holds_the_gil_loses_its_lease(self):
         self.assertRegex(self.run_program("holds_the_gil"), r"can get their tasks.*GIL.*longer lease")
