@@ -79,6 +79,12 @@ class Warnings(Case):
 
         self.assertRegex(self.logged(follow), "^task next: .*expire before it is due.*EXPIRES_BEFORE_DUE.*$")
 
+    def test_are_in_the_receipt_of_a_repeat_with_other_options(self):
+        client.enqueue("mail", "", id="ranked")
+        self.assertRegex(self.logged(lambda: client.enqueue("mail", "", id="ranked", priority=5)),
+                         "^task ranked: .*OPTIONS_IGNORED.*$")
+        self.assertEqual(client.enqueue("mail", "", id="ranked", priority=5).warning, "OPTIONS_IGNORED")
+
     def test_are_not_for_tasks_that_will_run(self):
         soon = datetime.now() + timedelta(hours=1)
         client.cancel(client.enqueue("mail", "", id="gone"))

@@ -66,6 +66,12 @@ export async function everyOptionArrives() {
   await client.close();
 }
 
+export async function aRepeatWithOtherOptionsGetsAWarning() {
+  await queue.enqueue(1, {id: "ranked"});
+  const receipt = await queue.enqueue(1, {id: "ranked", priority: 5});
+  assert.deepEqual([receipt, receipt.warning], [{...receipt, id: "ranked", duplicate: true}, "OPTIONS_IGNORED"]);
+}
+
 export async function aTaskThatExpiresBeforeItIsDueIsRefused() {
   const hour = 3600000, at = new Date(Date.now() + hour), late = queue.task(1, {delay: hour, ttl: hour});
   const fine = [{at, ttl: 2 * hour}, {delay: hour}, {delay: hour, ttl: 60000, replaceKey: "a", maxDelay: 1000}];

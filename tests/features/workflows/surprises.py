@@ -49,6 +49,11 @@ class Surprises(Case):
         self.assertEqual({round(seconds_between(task["due_time"], task["expire_time"]))
                           for task in c.json("task", "list", "brief")}, {60})
 
+    def test_a_repeat_with_other_options_is_explained_once(self):
+        self.said("enqueue --queue ranked --task-id a x")
+        self.assertRegex(self.said("enqueue --queue ranked --task-id a --priority 5 x"),
+                         r"\Afila: task a: .*\(OPTIONS_IGNORED\)\n\Z")
+
     def test_the_id_of_a_task_that_will_not_run_can_be_used_again(self):
         c = self.cluster
         again = "enqueue --queue taken --task-id a x"
