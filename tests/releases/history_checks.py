@@ -78,8 +78,7 @@ class HistoryChecks(ControlChecks):
         self.assertEqual(self.nodes.drain(queue), ["back-1", "new-1", "back-2", "new-2"])
 
     def check_outrun_key(self, queue):
-        older, newer = (leased for leased in self.expected["leases"] if leased["queue"] == queue)
-        for leased in older, newer:
+        for leased in [leased for leased in self.expected["leases"] if leased["queue"] == queue]:
             self.expected["leases"].remove(leased)
             self.assertEqual(self.nodes.settle("Nack", leased, delay="0s"), "ACK_STATUS_OK")
         self.assertEqual(self.nodes.drain(queue), ["newer"])

@@ -76,10 +76,10 @@ class HistoryContents(ControlContents):
                 self._nack(leased, "READY", delay="0s")
 
     def _add_outrun_key(self, queue):
-        """Two tasks with one key are leased."""
-        for task_id in ("older", "newer"):
-            self._add(queue, task_id, replace_key="key")
-            self._hold(self._lease(queue))
+        """A task is leased, and a newer one with its key waits for it. Before 0.7.0, that one was leased too."""
+        self._add(queue, "older", replace_key="key")
+        self._hold(self._lease(queue))
+        self._add(queue, "newer", "DELAYED", replace_key="key")
 
     def _add_across(self, *queues):
         task = {"task_id": "across", "payload": encoded(b"both or neither")}
