@@ -253,7 +253,8 @@ void QueueOracle::SetState(Task* task, Task::State state) {
   };
   count(-1);
   queue.changed_us = now_.cluster_time_us;
-  task->replaceable = false;
+  const bool may_wait = state == Task::State::kDead || state == Task::State::kReady;
+  task->replaceable &= may_wait && apply_version_ >= queue::kApplyVersionOfOutrunDead;
   if (state == Task::State::kDead) task->died_in = task->member;
   if (state == Task::State::kDead) task->died_in_noted = apply_version_ >= queue::kApplyVersionOfLateAcks;
   task->held = false;

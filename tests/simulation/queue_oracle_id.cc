@@ -52,7 +52,11 @@ void QueueOracle::FreeId(const std::string& name) {
 void QueueOracle::RedriveByEnqueue(const storage::v1::TaskToAdd& added, Task* task) {
   RememberCall(task->request != 0 ? task->request : static_cast<uint32_t>(task->call), *task,
                queues_.at(task->queue).dedup_window_us);
-  if (!task->replace_key.empty() && ReplaceKeyOf(added) == task->replace_key) {
+  if (ReplaceKeyOf(added) != task->replace_key) {
+    task->replace_key.clear();
+    task->replaceable = false;
+    task->outran_from = 0;
+  } else if (!task->replace_key.empty() && !task->replaceable) {
     if (const Task* found = FindReplaceable(task->queue, task->replace_key)) {
       Task& waiting = tasks_.at(KeyOf(found->queue, found->id));
       Remove(&waiting);

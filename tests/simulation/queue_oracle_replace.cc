@@ -31,7 +31,8 @@ const QueueOracle::Task* QueueOracle::FindReplaceable(const std::string& queue, 
 
 void QueueOracle::TakePlace(const storage::v1::TaskToAdd& added, Task* task) {
   task->replace_key = ReplaceKeyOf(added);
-  const Task* old = FindReplaceable(task->queue, task->replace_key);
+  const Task* replaced = FindReplaceable(task->queue, task->replace_key);
+  const Task* old = replaced != nullptr && replaced->state != Task::State::kDead ? replaced : nullptr;
   task->max_delay_us = added.max_delay_us();
   if (old != nullptr && old->max_delay_us != 0 && apply_version_ >= queue::kApplyVersionOfOutrunKeys) {
     task->max_delay_us = std::min(old->max_delay_us, added.max_delay_us() != 0 ? added.max_delay_us() : INT64_MAX);
@@ -42,7 +43,7 @@ void QueueOracle::TakePlace(const storage::v1::TaskToAdd& added, Task* task) {
   for (auto& [id, other] : tasks_) {
     if (&other == task || other.state == Task::State::kEnded || other.replace_key != task->replace_key) continue;
     tasks_to_check_.emplace_back(id, kReplaced);
-    if (&other != old) continue;
+    if (&other != replaced) continue;
     Remove(&other);
     other.replaced_by = task->id;
     other.brought_back = false;

@@ -19,18 +19,21 @@ void Debouncer::Add(CachedQueue* queue, const TaskToAddView& task, TaskRow* row,
   std::string old_id;
   TaskRow old;
   const bool replaces = keys_.FindWaiting(*queue, task.replace_key, &old_id, &old);
-  const int64_t of_series_us = replaces ? old.max_delay_us : 0;
+  const bool inherits = replaces && old.state != TaskState::kDead;  // a task that has expired has ended its series
+  const int64_t of_series_us = inherits ? old.max_delay_us : 0;
   // The lane counts a stand-in meanwhile. Otherwise it could be empty for a moment, and lose its turn.
-  const uint32_t lane = replaces ? old.lane : 0;
+  const uint32_t lane = inherits ? old.lane : 0;
   const uint64_t ready = old.state == TaskState::kReady ? 1 : 0;
   lanes_.Change(queue, lane, [ready](LaneRow* counts) {
     ++counts->tasks;
     counts->ready += ready;
   });
-  if (replaces) {
+  if (inherits) {
     if (!entry_.Planted(PlantedBug::kReplacementLosesPlace)) row->sequence = old.sequence;
     row->enqueued_us = old.enqueued_us;
     if (ready != 0) row->due_us = std::max(old.enqueued_us, old.ready_us);  // or a stuck queue would look young
+  }
+  if (replaces) {
     old.displaced = row->brought_back && !old.brought_back;
     old.brought_back = row->brought_back && old.brought_back;
     states_.Leave(queue, &old);
@@ -66,6 +69,7 @@ void Debouncer::MakeNewest(CachedQueue* queue, std::string_view task_id, const T
   std::string waiting_id;
   TaskRow waiting;
   if (keys_.FindWaiting(*queue, row.replace_key, &waiting_id, &waiting)) {
+    if (waiting_id == task_id) return;
     waiting.displaced = !waiting.brought_back;
     states_.Leave(queue, &waiting);
     states_.EndAsReplaced(queue, waiting_id, &waiting, task_id);

@@ -5,7 +5,7 @@
 //
 // A task that was delivered stays until a newer one with its key is delivered too. Then it is outrun: it ends as
 // replaced, also as a dead letter. In an ordered group, the newer one can't be delivered first, so there it is enough
-// that it is ready. A task that was redriven from another queue, or before its first delivery, takes no part in this.
+// that it is ready. A task that was redriven from another queue takes no part in this.
 //
 // A producer that sends a series again can bring back an older task of it, which then replaces the newest. So that one
 // is only displaced: it can come back too, when its turn comes.

@@ -250,7 +250,7 @@ void Enqueuer::AddKnownTask(CachedQueue* queue, const EnqueueView& command, uint
   ids_.NoteDuplicate(queue, task, use, first);
 }
 
-// It keeps its receipt, place, lane and key, and what is known of its attempts.
+// It keeps its receipt, place and lane, and what is known of its attempts.
 void Enqueuer::Redrive(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, SetState* set,
                        TaskRow* row) {
   row->call = command.call;
@@ -260,8 +260,13 @@ void Enqueuer::Redrive(CachedQueue* queue, const EnqueueView& command, const Tas
     const bool was_member = set->number() == row->died_in || set->number() == row->failed_in;
     row->member_of = was_member ? sets_.Rejoin(set->number()) : sets_.Join(set);
   }
-  if (debouncer_.Handles(task) && task.replace_key == row->replace_key)
+  if (debouncer_.Handles(task) && task.replace_key == row->replace_key) {
     debouncer_.MakeNewest(queue, task.task_id, *row);
+  } else {
+    // This call has not agreed that a task with the old key replaces it, and no member of a set can be replaced.
+    keys_.Forget(*queue, task.task_id, row);
+    row->replace_key.clear();
+  }
   const int64_t delay_us = FirstDelayUs(task.delay_us, task.max_delay_us);
   states_.Revive(queue, task.task_id, row, Later(entry_.now_us, delay_us), &task);
 }

@@ -121,8 +121,7 @@ void KeyIndex::Withdraw(const CachedQueue& queue, std::string_view task_id, cons
 }
 
 void KeyIndex::NoteDeath(const CachedQueue& queue, std::string_view task_id, TaskRow* row) {
-  if (entry_.version < kApplyVersionOfOutrunDead) return Forget(queue, task_id, row);
-  Withdraw(queue, task_id, *row);
+  if (entry_.version < kApplyVersionOfOutrunDead) Forget(queue, task_id, row);
 }
 
 void KeyIndex::Forget(const CachedQueue& queue, std::string_view task_id, TaskRow* row) {

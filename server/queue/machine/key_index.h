@@ -48,7 +48,7 @@ class KeyIndex {
   void NoteWaiting(CachedQueue* queue, const TaskRow& row);
   // The task can no longer be replaced. Call this before it is leased.
   void Withdraw(const CachedQueue& queue, std::string_view task_id, const TaskRow& row);
-  // Call this before it dies. It stays its key's newest delivery, so that a newer task can still outrun it.
+  // Call this before it dies. It keeps its rows, so that a newer task can still replace or outrun it.
   void NoteDeath(const CachedQueue& queue, std::string_view task_id, TaskRow* row);
   // Call this before it ends.
   void Forget(const CachedQueue& queue, std::string_view task_id, TaskRow* row);

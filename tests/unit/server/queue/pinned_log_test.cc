@@ -39,8 +39,8 @@ constexpr Pin kPins[] = {
     {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 0.4.0
     {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 0.5.0
     {9, 0x8c2bf3018a8aa72f, 0xe8fb0b13f9a8af37, 0xc9c7d410e257772b, 0xb91f578ef067eed9},  // 0.6.0
-    {10, 0xfe1bc4ed5bff37ce, 0xd97e6bf99ad09609, 0xce829f41b62e9760, 0x7aa39ca81e2c7b23},
-    {0, 0x7babb17cc7600443, 0x3bbd2e85cf03aec7, 0x414962d87ddb0d13, 0x9e67e2ae6c802aa1},
+    {10, 0xc05960154aedaf68, 0xf82b41e568ce76df, 0x562b31191c16685a, 0x42751cd02504246d},
+    {0, 0x59613d944868902a, 0xde3e6d9d38d4ece6, 0xb8889a839b3147f4, 0xc3b8b3c3ade3b633},
 };
 static_assert(std::size(kPins) == kApplyVersion + 1, "each apply version needs a pin");
 

@@ -218,5 +218,15 @@ TEST_F(TaskId, ARedriveMakesItsPayloadTheNewestOfItsKey) {
   EXPECT_THAT(Drain(), ElementsAre("a"));
 }
 
+TEST_F(TaskId, ARedriveWithoutTheKeyCanNotBeReplaced) {
+  Send(Try(1, Keyed(Task("a"))));
+  Kill();
+  Send(Try(2, DelayedTask("a", kSecondUs)));
+  Send(Try(3, Keyed(Task("b"))));
+  Run({Ack("b", TakeOne().token())});
+  Pass(kSecondUs);
+  EXPECT_THAT(Drain(), ElementsAre("a"));
+}
+
 }  // namespace
 }  // namespace fila::queue::testing

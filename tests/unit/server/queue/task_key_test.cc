@@ -140,6 +140,24 @@ TEST_F(KeyTurns, ARedriveNeverRunsAnOlderPayloadLast) {
   EXPECT_EQ(Details("v2").replaced_by(), "v3");
 }
 
+TEST_F(KeyTurns, ATaskThatExpiredWhileItWaitedCanStillBeReplaced) {
+  Add({Task("first")});
+  Run({Ack("first", TakeOne().token())});
+  Configure([](auto* settings) { settings->set_default_ttl_us(kSecondUs); });
+  Add({Keyed(Task("v1"))});
+  Pass(kSecondUs);
+  Tick();
+  ASSERT_EQ(Counts().dead, 1U);
+  Add({Task("other"), Keyed(Task("v2"))});
+  EXPECT_EQ(Details("v1").replaced_by(), "v2");
+  Pass(kSecondUs);
+  Tick();
+  RedriveAll();
+  Add({Keyed(Task("v3"))});
+  EXPECT_THAT(Drain(), ElementsAre("other", "v3"));
+  EXPECT_EQ(Counts().dead, 0U);
+}
+
 TEST_F(KeyTurns, DeadLettersOfTheLastReleaseRunOneByOneInTheirOrder) {
   rules_version_ = kApplyVersionOldest;
   for (const char* task_id : {"v1", "v2", "v3", "v4"}) {
