@@ -11,6 +11,8 @@
 namespace fila::replica {
 namespace {
 
+constexpr absl::Duration kPauseWhileSparing = absl::Milliseconds(50);
+
 // How long a new commit index waits for the next PREPARE before it is sent alone, to a follower with onlookers.
 constexpr absl::Duration kSendCommitAfter = absl::Milliseconds(3);
 
@@ -116,7 +118,9 @@ void Replica::Impl::ProposeWhenDue() {
   if (!Admitting()) return;
   if (!leadership()->owes_entry && (next_due_us_ == 0 || time_.NowUs() < next_due_us_)) return;
   if (applied_.index != log_.last_index() || now_.monotonic < due_proposed_at_ + kDueAgainAfter) return;
-  due_proposed_at_ = now_.monotonic;
+  // A spared lease stays due, and the disk that has just stalled needs no flood of entries.
+  const bool spares = leadership()->stalls.ExpireBeforeUs(time_.NowUs()) != 0;
+  due_proposed_at_ = now_.monotonic + (spares ? kPauseWhileSparing : absl::ZeroDuration());
   ProposeBatch(StartBatch());
 }
 
