@@ -19,7 +19,6 @@ Verdict AfterStop(Verdict verdict) {
 }
 
 HandlerThread::Handler WithoutLateDone(Worker::StoppableHandler handler) {
-  if (handler.target<SureHandler>() != nullptr) return handler;
   return [handler = std::move(handler)](const v1::LeasedTask& task, const std::stop_token& stop) {
     Verdict verdict = handler(task, stop);
     return stop.stop_requested() ? AfterStop(std::move(verdict)) : std::move(verdict);
@@ -42,6 +41,15 @@ HandlerThread::Handler WithToken(Worker::AttemptHandler handler, std::shared_ptr
   };
 }
 
+// Any kind of handler can learn of a lost lease from a checkpoint.
+HandlerThread::Handler WithSaves(HandlerThread::Handler handler, std::shared_ptr<HandlerDesk> desk, bool is_sure) {
+  return [handler = std::move(handler), desk = std::move(desk), is_sure](const v1::LeasedTask& task,
+                                                                         std::stop_token stop) {
+    Verdict verdict = handler(task, std::move(stop));
+    return desk->TakeLoss(task) && !is_sure ? AfterStop(std::move(verdict)) : std::move(verdict);
+  };
+}
+
 }  // namespace
 
 Worker::Worker(Client& client, WorkerOptions options, Handler handler, Settled settled)
@@ -55,10 +63,12 @@ Worker::Worker(Client& client, WorkerOptions options, Handler handler, Stoppable
   }
   core_ =
       std::make_unique<WorkerCore>(client, std::move(options), /*stoppable=*/handler == nullptr, std::move(settled));
-  if (stoppable != nullptr) stoppable = WithoutLateDone(std::move(stoppable));
+  const bool is_sure = stoppable.target<SureHandler>() != nullptr;
+  if (stoppable != nullptr && !is_sure) stoppable = WithoutLateDone(std::move(stoppable));
   if (handler != nullptr) stoppable = WithToken(std::move(handler));
   if (with_attempt != nullptr) stoppable = WithToken(std::move(with_attempt), core_->desk());
-  core_->Start(std::move(stoppable));  // only now, because a handler may call this worker
+  // Only now, because a handler may call this worker.
+  core_->Start(WithSaves(std::move(stoppable), core_->desk(), is_sure));
 }
 
 Worker::~Worker() {

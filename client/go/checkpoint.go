@@ -29,8 +29,8 @@ func (d *Delivery) SaveCheckpoint(ctx context.Context, checkpoint []byte) error 
 	return nil
 }
 
-// saver returns Delivery.save for a task. The context `lease` ends with its attempt. It sets refused if it tells the
-// handler that.
+// saver returns Delivery.save for a task. The context `lease` ends with its attempt. It sets refused if a save fails
+// after that.
 func (r *run) saver(lease context.Context, task *filapb.LeasedTask, refused *atomic.Bool) func(context.Context, []byte) error {
 	var number atomic.Uint64
 	return func(ctx context.Context, checkpoint []byte) error {
@@ -39,6 +39,9 @@ func (r *run) saver(lease context.Context, task *filapb.LeasedTask, refused *ato
 		response, err := r.api.ExtendLease(ctx, request, settling)
 		for temporary(err) && ctx.Err() == nil && lease.Err() == nil {
 			response, err = r.api.ExtendLease(ctx, request, settling)
+		}
+		if err != nil && lease.Err() != nil {
+			refused.Store(true)
 		}
 		switch {
 		case err != nil && ctx.Err() != nil:

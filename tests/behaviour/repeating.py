@@ -125,11 +125,10 @@ def a_handler_that_outlasts_its_lost_lease_still_sends_its(stage: Stage, client:
     assert outage.following.count("ready") == action.startswith("then")
 
 
-@scenario(without=KILLS_COMMANDS | {"cpp": "a handler says that it is done, so it can't do that by just returning"})
-def a_handler_that_returns_because_its_lease_is_lost_is_not_done(stage: Stage, client: Library) -> None:
+def check_giving_up(stage: Stage, client: Library, action: str) -> None:
     node, link = stage.node_behind_link()
     queue = Queue(node, stage.queue, max_attempts=1)
-    queue.add(half="quit")
+    queue.add(half=action)
     worker = client.worker(link.address, queue.name, lease=3)
     wait_until("the handler begins", lambda: worker.attempts("half"))
     link.lead_to(None)
@@ -140,6 +139,16 @@ def a_handler_that_returns_because_its_lease_is_lost_is_not_done(stage: Stage, c
     queue.wait_for("half", "DEAD")
 
 
+@scenario(without=KILLS_COMMANDS | {"cpp": "a handler says that it is done, so it can't do that by just returning"})
+def a_handler_that_returns_because_its_lease_is_lost_is_not_done(stage: Stage, client: Library) -> None:
+    check_giving_up(stage, client, "quit")
+
+
+@scenario(without=KILLS_COMMANDS)
+def a_handler_that_returns_because_it_can_not_save_is_not_done(stage: Stage, client: Library) -> None:
+    check_giving_up(stage, client, "unsaved")
+
+
 @scenario()
 def a_part_of_a_result_does_not_pass_for_the_whole(stage: Stage, client: Library) -> None:
     queue = Queue(stage.shared_node, stage.queue)
@@ -147,5 +156,5 @@ def a_part_of_a_result_does_not_pass_for_the_whole(stage: Stage, client: Library
     lease, = queue.lease_all()
     ending = {"result": base64.b64encode(b"the start").decode(), "result_problem": "the rest is missing"}
     queue.call("/tasks:ack", {"leases": [lease | ending]})
-    waiter = client.waiter(queue.node.address, queue.name, "cut", "x")
+    waiter = client.waiter(queue.node.address, queue.name, "cut")
     assert waiter.finish() != 0 and "the rest is missing" in waiter.log(), waiter.output()

@@ -27,11 +27,25 @@ absl::Status HandlerDesk::SaveCheckpoint(const v1::LeasedTask& task, std::string
   lease.set_checkpoint_number(++checkpoints_);
   absl::StatusOr<v1::ExtendLeaseResponse> response = Extend(lease);
   while (IsTemporary(response.status()) && MayRepeat(task)) response = Extend(lease);
-  if (!response.ok()) return response.status();
+  if (!response.ok()) return MayRepeat(task) ? response.status() : NoteLoss(task, response.status());
   if (response->results_size() != 1 || response->results(0).status() != v1::ACK_STATUS_OK) {
-    return WithReason(absl::AbortedError("the checkpoint was not saved, because the lease has ended"), "LEASE_LOST");
+    const absl::Status lost = absl::AbortedError("the checkpoint was not saved, because the lease has ended");
+    return NoteLoss(task, WithReason(lost, "LEASE_LOST"));
   }
   return absl::OkStatus();
+}
+
+absl::Status HandlerDesk::NoteLoss(const v1::LeasedTask& task, absl::Status status) {
+  const std::lock_guard lock(mutex_);
+  losses_.emplace(task.task_id(), task.lease_token());
+  return status;
+}
+
+// Every task passes here, so it takes the mutex only if the worker has ever saved.
+bool HandlerDesk::TakeLoss(const v1::LeasedTask& task) {
+  if (checkpoints_ == 0) return false;
+  const std::lock_guard lock(mutex_);
+  return losses_.erase({task.task_id(), task.lease_token()}) > 0;
 }
 
 absl::StatusOr<v1::ExtendLeaseResponse> HandlerDesk::Extend(v1::LeaseRef lease) {

@@ -6,8 +6,10 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <stop_token>
 #include <string>
+#include <utility>
 
 #include "client/cpp/work/lease_keeper.h"
 #include "client/cpp/work/pending_calls.h"
@@ -23,6 +25,9 @@ class HandlerDesk {
 
   void Report(const v1::LeasedTask& task, v1::Progress progress);
   absl::Status SaveCheckpoint(const v1::LeasedTask& task, std::string checkpoint);
+  // Whether a save has failed because the lease had ended, so that the handler may have given up. Call it once, when
+  // the handler has returned.
+  bool TakeLoss(const v1::LeasedTask& task);
 
   std::stop_token stopping_token() const { return stopping_.get_token(); }
   // Runs the callbacks of these tokens, so hold no mutex.
@@ -36,13 +41,15 @@ class HandlerDesk {
  private:
   absl::StatusOr<v1::ExtendLeaseResponse> Extend(v1::LeaseRef lease);
   bool MayRepeat(const v1::LeasedTask& task);
+  absl::Status NoteLoss(const v1::LeasedTask& task, absl::Status status);
 
   std::mutex mutex_;
   Client* const client_;
   const WorkerOptions* const options_;
   LeaseKeeper* leases_;  // null after Close
   std::stop_source stopping_;
-  std::atomic<uint64_t> checkpoints_{0};  // numbers them, for all tasks
+  std::atomic<uint64_t> checkpoints_{0};               // numbers them, for all tasks
+  std::set<std::pair<std::string, uint64_t>> losses_;  // task ids and tokens
   const std::shared_ptr<PendingCalls> saves_ = std::make_shared<PendingCalls>();
 };
 

@@ -11,7 +11,6 @@ from dataclasses import dataclass, field
 from typing import Any, Awaitable, Callable, Optional
 from weakref import WeakKeyDictionary
 
-from fila import _clock
 from fila._worker import lease_of
 from fila.errors import Error, LeaseLost
 from fila.tasks import Task, duration
@@ -97,5 +96,5 @@ class Checkpoints:
                     self._on_lost(task)
                     raise
                 except Error as error:
-                    if not error.temporary or _clock.now() >= min(task.leased_until, task.time_limit_at):
+                    if task.lease_lost or not error.temporary:  # so the handler counts as knowing of the loss
                         raise

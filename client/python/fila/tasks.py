@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from typing import Any, Awaitable, Callable, Container, Dict, Generator, Mapping, Optional, Sequence, Tuple, Union
@@ -204,6 +205,7 @@ class Task(_Body):
     checkpoint: Any = field(default=None, repr=False)  # what save_checkpoint last got, in this delivery or an earlier one
     stopping: bool = field(default=False, repr=False)  # the worker has begun to stop; `raise Later(0)` hands the task back
     _warned: bool = field(default=False, init=False, repr=False)  # the handler knows that the lease is lost
+    _process: int = field(default_factory=os.getpid, init=False, repr=False)  # where leased_until moves on; 0 in a copy
     _progress: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)  # the last report
     _progress_sent: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)
     _accepted: bool = field(default=False, init=False, repr=False)  # the cluster has accepted this attempt's ack or nack
@@ -213,13 +215,15 @@ class Task(_Body):
     _epilogue_only_logs: bool = field(default=False, init=False, repr=False)  # so it needs no slot of the worker
 
     def __getstate__(self) -> Dict[str, Any]:
-        return {**vars(self), "_epilogue": None}
+        return {**vars(self), "_epilogue": None, "_process": 0}
 
     @property
     def lease_lost(self) -> bool:
         """Another worker may have the task now, because it has timed out, an operator cancelled it, or no node could be
-        reached for too long. A long handler should stop. Once it has seen True here, what it returns does not count."""
-        self._warned = self._warned or _clock.now() >= min(self.leased_until, self.time_limit_at)
+        reached for too long. A long handler should stop. Once it has seen True here, what it returns does not count.
+        A copy, as in a process pool, sees only the time limit."""
+        has_ended = _clock.now() >= self.leased_until and self._process == os.getpid()
+        self._warned = self._warned or has_ended or self.timed_out
         return self._warned
 
     @property

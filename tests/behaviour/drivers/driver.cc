@@ -128,6 +128,11 @@ struct Attempt {
     const std::string& verb = words[0];
     if (verb == "echo") return Verdict::Done(words[1]);
     if (verb == "steps") return Steps(words[1], words[2]);
+    if (verb == "unsaved") {
+      while (given.SaveCheckpoint("1").ok()) WorkFor(std::chrono::milliseconds(50), {});
+      Log(absl::StrCat("stops ", task.task_id()));
+      return Verdict::Done();
+    }
     if (verb == "oversize" && given.SaveCheckpoint("1").ok()) {
       return Verdict::Retry(given.SaveCheckpoint(std::string(4097, 'x')).ToString());
     }

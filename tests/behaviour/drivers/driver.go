@@ -83,6 +83,11 @@ func handler(nextQueue string) fila.Handler {
 				<-ctx.Done()
 				log.Println("stops", task.ID)
 			}
+		case "unsaved":
+			for task.SaveCheckpoint(context.Background(), []byte("1")) == nil {
+				time.Sleep(50 * time.Millisecond)
+			}
+			log.Println("stops", task.ID)
 		case "steps":
 			return steps(ctx, task, words[1], words[2])
 		case "oversize":

@@ -64,6 +64,10 @@ function actionsOf(task, nextQueue) {
     sleep: (seconds) => sleep(milliseconds(seconds)),
     hang: (attempts) => task.attempt <= Number(attempts) ? hang(task) : undefined,
     quit: () => task.attempt === 1 ? hang(task).catch(() => undefined) : undefined,
+    async unsaved() {
+      for (let step = 0; await task.saveCheckpoint(step).then(() => true, () => false); ++step) await sleep(50);
+      console.error("stops", task.id);
+    },
     async until(file, verb, ...rest) {
       while (!existsSync(file)) await sleep(50);
       return this[verb](...rest);

@@ -101,6 +101,12 @@ async def resume(task):
             await saving
 
     verb, end, when, *_ = task.text.split() + [""] * 2
+    if verb == "unsaved":
+        with contextlib.suppress(fila.Error, asyncio.CancelledError):
+            for step in itertools.count():  # an unchanged checkpoint needs no call
+                await save(step)
+                await asyncio.sleep(0.05)
+        return log(f"stops {task.id}")
     if verb == "oversize":
         await save(1)
         return await save("x" * 4095)
@@ -131,7 +137,7 @@ def pass_gate(task: fila.Task) -> None:
 def handle_on_thread(task):
     end = time.monotonic() + begin(task)
     pass_gate(task)
-    if task.text.startswith(("steps", "oversize")):
+    if task.text.startswith(("steps", "oversize", "unsaved")):
         return asyncio.run(resume(task))
     while payload_of(task) == "stuck":
         time.sleep(3600)
@@ -150,7 +156,7 @@ async def handle_in_loop(task):
     if task.text.startswith("until "):
         pass_gate(task)  # it blocks the loop, because at an await it would be cancelled
         return outcome(task)
-    if task.text.startswith(("steps", "oversize", "hasty")):
+    if task.text.startswith(("steps", "oversize", "hasty", "unsaved")):
         return await resume(task)
     while payload_of(task) == "stuck":
         with contextlib.suppress(asyncio.CancelledError):
