@@ -87,7 +87,7 @@ func (o *oneTask) Dequeue(ctx context.Context, request *filapb.DequeueRequest, o
 func (o *oneTask) Nack(ctx context.Context, request *filapb.NackRequest, options ...grpc.CallOption) (*filapb.NackResponse, error) {
 	o.returned = errors.New(cmp.Or(request.Reason, "it was returned, because the queue of a next task is full or the context has ended"))
 	if !request.Reject && !request.NotBegun {
-		request.Delay = durationpb.New(max(request.Delay.AsDuration(), retryOfTest))
+		request.Delay, request.Backoff = durationpb.New(max(request.Delay.AsDuration(), retryOfTest)), false
 	}
 	return o.QueueServiceClient.Nack(ctx, request, options...)
 }

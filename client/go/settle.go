@@ -38,8 +38,12 @@ func nackFor(err error) *filapb.NackRequest {
 	reason := reasonOf(err)
 	request := &filapb.NackRequest{Reason: reason, StackTrace: errorTrace(err, reason), Reject: errors.As(err, new(*RejectError))}
 	var chosen *RetryAfterError
-	if !request.Reject && errors.As(err, &chosen) { // without a delay, the queue's backoff applies
+	switch {
+	case request.Reject:
+	case errors.As(err, &chosen):
 		request.Delay = durationpb.New(possibleDelay(chosen.Delay))
+	default:
+		request.Backoff = true
 	}
 	return request
 }

@@ -97,7 +97,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	}()
 	r.places.await(context.Background(), func(now usage) bool { return now.tasks == 0 })
 	if count := r.unconfirmed.Load(); err == nil && count > 0 {
-		return fmt.Errorf("%w: %d task(s) may run again", ErrUnconfirmed, count)
+		return fmt.Errorf("%w; tasks that may run again: %d", ErrUnconfirmed, count)
 	}
 	return err
 }

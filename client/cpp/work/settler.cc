@@ -127,8 +127,8 @@ void Settler::Nack(v1::LeasedTask task, Verdict verdict) {
     request.set_reason(Sendable(verdict.reason, kReasonBytesMax));
     request.set_stack_trace(Sendable(CutMiddle(verdict.stack_trace, kStackTraceBytesMax), kStackTraceBytesMax));
     request.set_reject(verdict.reject);
-    // Without a delay, the queue's backoff applies. One of 0 means at once.
-    if (!verdict.reject && verdict.delay != kAutomaticDelay) *request.mutable_delay() = ToProto(delay);
+    request.set_backoff(!verdict.reject && verdict.delay == kAutomaticDelay);
+    if (!verdict.reject && !request.backoff()) *request.mutable_delay() = ToProto(delay);
     if (std::optional<v1::Progress> last = leases_.LastProgress(task)) *lease.mutable_progress() = *std::move(last);
   }
   SendNack(request, std::move(task), std::move(verdict), LeaseEnd());

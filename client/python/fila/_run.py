@@ -14,7 +14,7 @@ import math
 import os
 import signal
 import threading
-from typing import Any, Awaitable, Callable, Dict, Iterable, List, Optional, Sequence, Set
+from typing import Any, Awaitable, Callable, Dict, Iterable, List, Optional, Sequence, Set, Tuple
 
 from fila import _arguments, _calls, _checkpoints, _clock, _databases, _hooked, _policy, _signals
 from fila._handlers import UNBEGUN, Attempt, Handlers, Starts, forget_traceback, keeps_place
@@ -36,6 +36,7 @@ TICK_SECONDS = _policy.SHORTEST_LEASE / 6  # between looks at the leases
 TWICE_SECONDS = 0.05  # one Ctrl-C can arrive twice: from the terminal, and from a parent such as `timeout`
 
 log = logging.getLogger("fila")
+_at_work: List[Tuple[_calls.Calls, Worker]] = []  # in this process
 
 
 class Run:
@@ -46,9 +47,9 @@ class Run:
         if not workers:
             raise TypeError("run() takes functions that are decorated with @fila.worker(QUEUE)")
         self._loop = asyncio.get_running_loop()
-        checked = [worker_of(worker) for worker in workers]
-        _refuse_rivals(checked)
-        self._shifts = [_Shift(carry_out, calls, worker, self._fail, self._out_of_places) for worker in checked]
+        self._workers = [(calls, worker_of(worker)) for worker in workers]
+        _refuse_rivals([worker for _, worker in self._workers])
+        self._shifts = [_Shift(carry_out, *each, self._fail, self._out_of_places) for each in self._workers]
         self._grace = None if grace is None else _arguments.seconds("grace", grace)
         self._stuck = None if stuck is None else _arguments.seconds("stuck", stuck)
         if self._stuck is not None and self._stuck <= 0:
@@ -67,6 +68,9 @@ class Run:
         self._watchdog.start()
         if self._signals:
             _signals.listen(self.on_signal)
+        for each in self._workers:
+            _warn_of_rivals(*each)
+            _at_work.append(each)
         jobs = [asyncio.ensure_future(shift.work()) for shift in self._shifts]
         for job in jobs:
             job.add_done_callback(lambda _: self._stop())
@@ -80,6 +84,8 @@ class Run:
                     self._press()
             await _clock.sleep(self._signalled_at + TWICE_SECONDS - _clock.now())
         finally:
+            for each in self._workers:
+                _at_work.remove(each)
             _signals.stop_listening(self.on_signal)
             self._watchdog.stop(self._error)
         if self._error:
@@ -152,19 +158,27 @@ def _code_of(handler: Callable[..., object]) -> object:
     return codes
 
 
+def _rivalry(one: Worker, other: Worker) -> str:
+    names = " and ".join(getattr(it.handler, "__qualname__", type(it.handler).__name__) for it in (one, other))
+    queue = one.queue or "default"
+    return f"queue {queue} has two handlers, {names}, and either can get any task; give each its own queue"
+
+
 def _refuse_rivals(workers: Sequence[Worker]) -> None:
     """Either handler could get any task of the queue, and ack it."""
     first: Dict[str, Worker] = {}
     for worker in workers:
-        queue = worker.queue or "default"
-        other = first.setdefault(queue, worker)
-        if other.handler == worker.handler:
-            continue
-        names = " and ".join(getattr(it.handler, "__qualname__", type(it.handler).__name__) for it in (other, worker))
-        problem = f"queue {queue} has two handlers, {names}, and either can get any task; give each its own queue"
+        other = first.setdefault(worker.queue or "default", worker)
         if _code_of(other.handler) != _code_of(worker.handler):
-            raise ValueError(problem)
-        log.warning("%s", problem)  # they may differ in the values that they were given
+            raise ValueError(_rivalry(other, worker))
+
+
+def _warn_of_rivals(calls: _calls.Calls, worker: Worker) -> None:
+    """For handlers with the same code, and for those of other runs, which may be about to stop."""
+    for other_calls, other in list(_at_work):
+        same_queue = (other.queue or "default") == (worker.queue or "default") and other_calls.servers == calls.servers
+        if same_queue and other.handler != worker.handler:
+            return log.warning("%s", _rivalry(other, worker))
 
 
 def _counts_late(task: Task, value: object) -> bool:
@@ -226,8 +240,8 @@ class _Shift:
             reporter.cancel()
             await self.handlers.end()
         if unconfirmed:
-            raise Unavailable(f"the worker of queue {self._worker.queue} stopped before the acks of "
-                              f"{unconfirmed} task(s) were confirmed, so they may run again",
+            raise Unavailable(f"the worker of queue {self._worker.queue} stopped before all its acks were confirmed; "
+                              f"tasks that may run again: {unconfirmed}",
                               code="UNAVAILABLE", maybe_done=True)
 
     async def _end_jobs(self) -> int:
@@ -264,8 +278,9 @@ class _Shift:
     def hurry(self) -> None:
         """Returns the tasks of running handlers. Threads can't be stopped, so theirs go on in vain."""
         if self._running and not self._hurried:
-            log.warning("the worker of queue %s waits no longer for %d running task(s), and returns them to the queue",
-                        self._worker.queue or "default", len(self._running))
+            log.warning("the worker of queue %s waits no longer for %d running %s back to the queue",
+                        self._worker.queue or "default", len(self._running),
+                        "task, which goes" if len(self._running) == 1 else "tasks, which go")
         self._hurried = True
         self.stop(0.0)
         for attempt in self._running.values():

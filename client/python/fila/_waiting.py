@@ -85,6 +85,7 @@ def _run(client: Client, worker: Worker, task: Task) -> None:
         failure = after_failure(task, error)
         if isinstance(failure, queue_pb2.NackRequest) and not failure.reject:
             failure.delay.CopyFrom(duration(max(failure.delay.seconds, RETRY_SECONDS)))
+            failure.backoff = False  # or the queue's backoff would replace that delay
         _settle(client, task, failure, error)
         raise
     client.call(settlement)

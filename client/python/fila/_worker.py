@@ -245,7 +245,8 @@ def _chosen_delay(error: Union[Later, Retry]) -> Optional[float]:
 def returned(task: Task, reason: str, delay: Optional[Seconds] = 0.0, stack_trace: str = "") -> queue_pb2.NackRequest:
     """The request that gives a task back to be tried again. Counts as an attempt. With None, the queue's backoff applies."""
     return queue_pb2.NackRequest(queue=task.queue, leases=[lease_with_progress(task)], reason=cut(reason),
-                                 delay=None if delay is None else duration(delay), stack_trace=stack_trace)
+                                 delay=None if delay is None else duration(delay), backoff=delay is None,
+                                 stack_trace=stack_trace)
 
 
 def _rejected(task: Task, reason: str, stack_trace: str = "") -> queue_pb2.NackRequest:

@@ -537,6 +537,14 @@ class Tasks(unittest.TestCase):
         moment = datetime(2026, 12, 24, 18, 30, tzinfo=timezone(timedelta(hours=2)))
         self.assertEqual(fila.NewTask("x", at=moment).message().deliver_at.ToJsonString(), "2026-12-24T16:30:00Z")
 
+    def test_have_copies_that_do_not_take_an_old_deadline_for_a_lost_lease(self):
+        task = fila.Task("mail", "7", b"x", leased_until=0.0)
+        self.assertFalse(pickle.loads(pickle.dumps(task)).lease_lost)
+        with mock.patch("os.getpid", return_value=-1):  # as in a forked child
+            self.assertFalse(task.lease_lost)
+        self.assertTrue(task.lease_lost)
+        self.assertTrue(pickle.loads(pickle.dumps(fila.Task("mail", "7", b"x", time_limit_at=0.0))).lease_lost)
+
     def test_can_be_pickled(self):
         task = pickle.loads(pickle.dumps(fila.Task("mail", "7", b"x", attempt=2)))
         self.assertEqual((task.id, task.payload, task.attempt, task.lease_lost), ("7", b"x", 2, False))
@@ -616,7 +624,7 @@ class Workers(unittest.TestCase):
 
     def test_return_failed_tasks_with_the_reason_and_the_backoff(self):
         request = workers.after_failure(self.task, KeyError("é" * 2000))
-        self.assertEqual((request.HasField("delay"), request.not_begun), (False, False))
+        self.assertEqual((request.backoff, request.HasField("delay"), request.not_begun), (True, False, False))
         self.assertLessEqual(len(request.reason.encode()), 1024)
         for attempt, least in (1, 0.1), (2, 0.2), (5, 1.6), (13, 409.6), (14, 420), (999, 420):
             delays = sorted(workers.retry_delay(attempt) / least for _ in range(500))

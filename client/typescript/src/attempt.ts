@@ -220,7 +220,7 @@ export class Attempt implements ResumableTask {
   }
 
   /** The queue's backoff applies if the program names no delay, or a wrong one, such as NaN from a missing header. */
-  private delayOf(choose: () => unknown): Pick<Nack, "delay"> {
+  private delayOf(choose: () => unknown): Pick<Nack, "delay" | "backoff"> {
     let delay: unknown;
     try {
       delay = choose();
@@ -228,7 +228,7 @@ export class Attempt implements ResumableTask {
       this.#around.logger.warn(`fila: the worker's backoff has failed: ${summaryOf(error)}`);
     }
     if (typeof delay === "number" && !Number.isNaN(delay)) return {delay: durationOf("delay", Math.max(0, Math.min(delay, DELAY_MOST)))};
-    return {};
+    return {backoff: true};
   }
 }
 

@@ -68,7 +68,8 @@ export interface Report {
 
 export interface Nack {
   reason: string;
-  delay?: string;  // absent: the queue's backoff
+  delay?: string;
+  backoff?: boolean;
   reject?: boolean;
   snooze?: boolean;
   whole_group?: boolean;

@@ -36,7 +36,7 @@ export async function runNext(calls: Calls, queue: Queue, handler: ResumableHand
     });
   cancel(timer);
   if (outcome.kind === "failed" && !outcome.nack.reject) {
-    outcome.nack.delay = durationOf("delay", Math.max(millisecondsIn(outcome.nack.delay), RETRY));
+    Object.assign(outcome.nack, {delay: durationOf("delay", Math.max(millisecondsIn(outcome.nack.delay), RETRY)), backoff: false});
   }
   const problem = await settle(calls, queue.name, leased, outcome);
   attempt.signal.throwIfAborted();

@@ -25,6 +25,8 @@ const OPTIONS = {
   stuck: timeFrom(1), signal: SIGNAL,
 };
 
+const atWork = new Set<Worker>();  // of all clients
+
 /** Times are in milliseconds. */
 export interface WorkerOptions {
   /** How many tasks it handles at a time. Default: 1. */
@@ -112,6 +114,7 @@ export class Worker {
     };
     this.done = new Promise((resolve, reject) => this.end = () => {
       client.workers.delete(this);
+      atWork.delete(this);
       signal?.removeEventListener("abort", this.onAbort);
       for (const timer of [...Object.values(this.timers), ...[...this.running.values()].map((each) => each.timer)]) cancel(timer);
       return this.error ? reject(this.error) : resolve();
@@ -122,6 +125,7 @@ export class Worker {
       this.end();
     });
     client.workers.add(this);
+    atWork.add(this);
     signal?.addEventListener("abort", this.onAbort);
     if (signal?.aborted) this.beginToStop();
     this.schedule();
@@ -133,12 +137,15 @@ export class Worker {
     return this.done;
   }
 
-  /** Either handler could get any task of the queue, and ack it. Closures of one function have the same text, and may well do the same. */
+  /** Either handler could get any task of the queue, and ack it. Closures of one function have the same text, and may well do the same.
+   * Another client's worker may be about to stop. */
   private refuseRivals(queue: string): void {
-    for (const other of this.client.workers) {
+    const addressesOf = ({client}: Worker) => String([...client.connection.urls].sort());
+    for (const other of atWork) {
       if (other.phase !== "working" || other.surroundings.queue !== queue || other.handler === this.handler) continue;
+      if (addressesOf(other) !== addressesOf(this)) continue;
       const problem = `queue ${queue} has two handlers, and either can get any task; give each its own queue`;
-      if (String(other.handler) !== String(this.handler)) throw new TypeError(problem);
+      if (other.client === this.client && String(other.handler) !== String(this.handler)) throw new TypeError(problem);
       return this.client.calls.warnOnce(problem, `fila: ${problem}`);
     }
   }

@@ -343,7 +343,10 @@ export async function twoHandlersForOneQueueAreRefused() {
   for (const handler of [never, never]) queue.work(handler);
   assert.throws(() => queue.work(turn), /has two handlers/);
   assert.deepEqual([closure(), closure()].map((handler) => other.work(handler) && warnings.length), [0, 1]);
-  await client.close();
+  const second = new Client({logger});
+  second.queue(queue.name).work(turn);
+  assert.match(warnings[1], /has two handlers/);
+  await Promise.all([client.close(), second.close()]);
 }
 
 /** Returns the port of a proxy that keeps no connections. It passes a request on unless `answer` has a status and a body for it. */

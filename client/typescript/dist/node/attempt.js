@@ -197,7 +197,7 @@ class Attempt {
         }
         if (typeof delay === "number" && !Number.isNaN(delay))
             return { delay: (0, encoding_js_1.durationOf)("delay", Math.max(0, Math.min(delay, DELAY_MOST))) };
-        return {};
+        return { backoff: true };
     }
 }
 exports.Attempt = Attempt;

@@ -58,6 +58,7 @@ export interface Report {
 export interface Nack {
     reason: string;
     delay?: string;
+    backoff?: boolean;
     reject?: boolean;
     snooze?: boolean;
     whole_group?: boolean;

@@ -29,7 +29,7 @@ async function runNext(calls, queue, handler) {
     });
     (0, timers_js_1.cancel)(timer);
     if (outcome.kind === "failed" && !outcome.nack.reject) {
-        outcome.nack.delay = (0, encoding_js_1.durationOf)("delay", Math.max((0, encoding_js_1.millisecondsIn)(outcome.nack.delay), RETRY));
+        Object.assign(outcome.nack, { delay: (0, encoding_js_1.durationOf)("delay", Math.max((0, encoding_js_1.millisecondsIn)(outcome.nack.delay), RETRY)), backoff: false });
     }
     const problem = await settle(calls, queue.name, leased, outcome);
     attempt.signal.throwIfAborted();

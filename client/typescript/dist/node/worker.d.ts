@@ -50,7 +50,8 @@ export declare class Worker {
     private end;
     /** Takes no more tasks, returns those that have not begun, and waits for the handlers. A handler must not await it. */
     stop(): Promise<void>;
-    /** Either handler could get any task of the queue, and ack it. Closures of one function have the same text, and may well do the same. */
+    /** Either handler could get any task of the queue, and ack it. Closures of one function have the same text, and may well do the same.
+     * Another client's worker may be about to stop. */
     private refuseRivals;
     private beginToStop;
     private hurry;

@@ -22,6 +22,7 @@ const OPTIONS = {
     concurrency: (0, options_js_1.countFrom)(1), prefetch: (0, options_js_1.countFrom)(0), lease: (0, options_js_1.timeFrom)(1000, 12 * 3600 * 1000), backoff: options_js_1.FUNCTION, grace: (0, options_js_1.timeFrom)(0),
     stuck: (0, options_js_1.timeFrom)(1), signal: options_js_1.SIGNAL,
 };
+const atWork = new Set(); // of all clients
 /** Stuck handlers hold all of a worker's places. Only a new process helps. */
 class WorkerStuck extends Error {
     constructor() {
@@ -64,6 +65,7 @@ class Worker {
         };
         this.done = new Promise((resolve, reject) => this.end = () => {
             client.workers.delete(this);
+            atWork.delete(this);
             signal?.removeEventListener("abort", this.onAbort);
             for (const timer of [...Object.values(this.timers), ...[...this.running.values()].map((each) => each.timer)])
                 (0, timers_js_1.cancel)(timer);
@@ -76,6 +78,7 @@ class Worker {
             this.end();
         });
         client.workers.add(this);
+        atWork.add(this);
         signal?.addEventListener("abort", this.onAbort);
         if (signal?.aborted)
             this.beginToStop();
@@ -86,13 +89,17 @@ class Worker {
         this.beginToStop();
         return this.done;
     }
-    /** Either handler could get any task of the queue, and ack it. Closures of one function have the same text, and may well do the same. */
+    /** Either handler could get any task of the queue, and ack it. Closures of one function have the same text, and may well do the same.
+     * Another client's worker may be about to stop. */
     refuseRivals(queue) {
-        for (const other of this.client.workers) {
+        const addressesOf = ({ client }) => String([...client.connection.urls].sort());
+        for (const other of atWork) {
             if (other.phase !== "working" || other.surroundings.queue !== queue || other.handler === this.handler)
                 continue;
+            if (addressesOf(other) !== addressesOf(this))
+                continue;
             const problem = `queue ${queue} has two handlers, and either can get any task; give each its own queue`;
-            if (String(other.handler) !== String(this.handler))
+            if (other.client === this.client && String(other.handler) !== String(this.handler))
                 throw new TypeError(problem);
             return this.client.calls.warnOnce(problem, `fila: ${problem}`);
         }

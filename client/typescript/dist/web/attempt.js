@@ -181,7 +181,7 @@ export class Attempt {
         }
         if (typeof delay === "number" && !Number.isNaN(delay))
             return { delay: durationOf("delay", Math.max(0, Math.min(delay, DELAY_MOST))) };
-        return {};
+        return { backoff: true };
     }
 }
 function stepsOf(value) {

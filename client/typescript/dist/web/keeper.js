@@ -68,7 +68,7 @@ export class Keeper {
     async close(patience) {
         this.settler.add(this.outcomes.splice(0));
         const unconfirmed = await this.settler.finish(patience);
-        const message = `it stopped before the acks of ${unconfirmed} task(s) were confirmed, so they may run again`;
+        const message = `it stopped before all its acks were confirmed; tasks that may run again: ${unconfirmed}`;
         if (unconfirmed)
             this.tell({ kind: "failed", message, code: "UNAVAILABLE", facts: { maybeDone: true, temporary: true } });
         clearInterval(this.timer);

@@ -24,7 +24,7 @@ export async function runNext(calls, queue, handler) {
     });
     cancel(timer);
     if (outcome.kind === "failed" && !outcome.nack.reject) {
-        outcome.nack.delay = durationOf("delay", Math.max(millisecondsIn(outcome.nack.delay), RETRY));
+        Object.assign(outcome.nack, { delay: durationOf("delay", Math.max(millisecondsIn(outcome.nack.delay), RETRY)), backoff: false });
     }
     const problem = await settle(calls, queue.name, leased, outcome);
     attempt.signal.throwIfAborted();

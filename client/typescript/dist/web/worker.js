@@ -18,6 +18,7 @@ const OPTIONS = {
     concurrency: countFrom(1), prefetch: countFrom(0), lease: timeFrom(1000, 12 * 3600 * 1000), backoff: FUNCTION, grace: timeFrom(0),
     stuck: timeFrom(1), signal: SIGNAL,
 };
+const atWork = new Set();
 export class WorkerStuck extends Error {
     constructor() {
         super(...arguments);
@@ -56,6 +57,7 @@ export class Worker {
         };
         this.done = new Promise((resolve, reject) => this.end = () => {
             client.workers.delete(this);
+            atWork.delete(this);
             signal?.removeEventListener("abort", this.onAbort);
             for (const timer of [...Object.values(this.timers), ...[...this.running.values()].map((each) => each.timer)])
                 cancel(timer);
@@ -68,6 +70,7 @@ export class Worker {
             this.end();
         });
         client.workers.add(this);
+        atWork.add(this);
         signal?.addEventListener("abort", this.onAbort);
         if (signal?.aborted)
             this.beginToStop();
@@ -78,11 +81,14 @@ export class Worker {
         return this.done;
     }
     refuseRivals(queue) {
-        for (const other of this.client.workers) {
+        const addressesOf = ({ client }) => String([...client.connection.urls].sort());
+        for (const other of atWork) {
             if (other.phase !== "working" || other.surroundings.queue !== queue || other.handler === this.handler)
                 continue;
+            if (addressesOf(other) !== addressesOf(this))
+                continue;
             const problem = `queue ${queue} has two handlers, and either can get any task; give each its own queue`;
-            if (String(other.handler) !== String(this.handler))
+            if (other.client === this.client && String(other.handler) !== String(this.handler))
                 throw new TypeError(problem);
             return this.client.calls.warnOnce(problem, `fila: ${problem}`);
         }

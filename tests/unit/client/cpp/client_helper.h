@@ -347,10 +347,9 @@ class FakeNode {
         return ToGrpc(FilaError(14, "NO_LEADER"));
       }
       if (request->not_begun()) return TakeBack(*request, response);
-      const bool backs_off = !request->has_delay() && !request->reject() && !request->snooze();
       for (const v1::LeaseRef& lease : request->leases()) {
         const int64_t delay_ms = request->delay().seconds() * 1000 + request->delay().nanos() / 1'000'000;
-        cluster_.nack_delays_ms.push_back(backs_off ? FakeCluster::kBackoff : delay_ms);
+        cluster_.nack_delays_ms.push_back(request->backoff() ? FakeCluster::kBackoff : delay_ms);
         cluster_.nacked.push_back(absl::StrCat(lease.task_id(), ": ", request->reason()));
         if (lease.has_progress()) cluster_.nack_notes.push_back(lease.progress().note());
         if (request->reject()) cluster_.rejected.push_back(lease.task_id());
