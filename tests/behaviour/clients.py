@@ -24,6 +24,7 @@ A handler logs "begins TASK_ID ATTEMPT", and does what the payload says:
   sleep SECONDS        returns after that time
   hang ATTEMPTS        up to that attempt, waits until it is told to stop, and then logs "stops TASK_ID"
   quit                 does the same in its first attempt, but then returns as if it were done
+  unsaved              saves checkpoints until one fails, logs "stops TASK_ID", and returns as if it were done
   stuck                never returns, even if it is told to stop
   fail                 fails, and leaves the pause to the worker
   crash                throws, panics, or is killed by a signal
@@ -141,12 +142,12 @@ class Library:
         process = self._start(servers, "debounce", queue, key, delay, max_delay)
         return Producer(process, self._receipt).add_last(payloads)
 
-    def waiter(self, servers: str, queue: str, task_id: str, payload: str) -> Process:
+    def waiter(self, servers: str, queue: str, task_id: str) -> Process:
         return self._start(servers, "wait", queue, task_id)
 
-    def wait(self, servers, queue, task_id, payload):
+    def wait(self, servers, queue, task_id):
         """Returns the result, and what the client said about it."""
-        process = self.waiter(servers, queue, task_id, payload)
+        process = self.waiter(servers, queue, task_id)
         process.finish()
         return process.output(), process.log()
 
@@ -190,8 +191,8 @@ class Command(Library):
         process = self._start(servers, "enqueue", "--json", "--queue", queue, *options)
         return Producer(process, self._receipt).add_last(payloads)
 
-    def waiter(self, servers: str, queue: str, task_id: str, payload: str) -> Process:
-        return self._start(servers, "enqueue", "--wait", "--queue", queue, "--task-id", task_id, payload)
+    def waiter(self, servers: str, queue: str, task_id: str) -> Process:
+        return self._start(servers, "task", "wait", "--queue", queue, task_id)
 
     def worker(self, servers, queue, concurrency="", prefetch="", lease="", next_queue="", grace="", stuck=""):
         self.environment["HANDLER"] = str(DRIVERS / "handler.sh")

@@ -53,7 +53,7 @@ def round_trips_can_take_two_seconds(stage, client):
     node, link = stage.node_behind_link(delay=1.0)
     worker = client.worker(link.address, stage.queue)
     client.enqueue(link.address, stage.queue, "echo far", task_id="far")
-    assert client.wait(link.address, stage.queue, "far", "echo far")[0].strip() == "far"
+    assert client.wait(link.address, stage.queue, "far")[0].strip() == "far"
     assert worker.attempts("far") == [1]
     assert Queue(node, stage.queue).state("far") == "ACKED"
 

@@ -12,11 +12,11 @@ from working import PRECISION
 LAST_WORDS = {"done": "3", "total": "10", "note": "last words"}  # what the payload `progress` reports
 
 
-def check_explained(client, queue, payload, end, reason):
+def check_explained(client, queue, end, reason):
     attempt, = queue.wait_for("doomed", "DEAD")["attempts"]
     assert attempt["end"] == f"ATTEMPT_END_{end}" and re.search(reason, attempt.get("reason", "")), attempt
     assert attempt.get("progress") == LAST_WORDS, attempt
-    said = client.wait(queue.node.address, queue.name, "doomed", payload)[1]
+    said = client.wait(queue.node.address, queue.name, "doomed")[1]
     assert attempt["reason"].splitlines()[0].strip() in said, (attempt, said)
 
 
@@ -28,7 +28,7 @@ def reason_and_progress_are_kept_after(stage, client, action, settings, end, rea
     queue.add(doomed=payload)
     next_queue = f"{queue.name}-next" if action.startswith("then") else ""
     worker = client.worker(queue.node.address, queue.name, next_queue=next_queue)
-    check_explained(client, queue, payload, end, reason)
+    check_explained(client, queue, end, reason)
     queue.add(next="echo")
     wait_until("the worker goes on", lambda: worker.attempts("next"))
 
@@ -50,7 +50,7 @@ def reason_and_progress_are_kept_after_a_killed_worker(stage, client):
     worker = client.worker(queue.node.address, queue.name, lease=5)
     wait_until("the node has the report", lambda: queue.get("doomed")["task"].get("progress"))
     worker.process.kill()
-    check_explained(client, queue, payload, "EXPIRED", "lease expired")
+    check_explained(client, queue, "EXPIRED", "lease expired")
 
 
 @scenario()

@@ -83,5 +83,5 @@ def a_refused_wait_asks_only_for_the_rest_of_its_time(stage, client):
 
     front, waits = Front(stage, 1), []
     front.says("real", {1: front.address}, 1).answers["WaitTask"] = answer
-    assert client.wait(front.address, stage.queue, "a", "echo")[0].strip() == "done"
+    assert client.wait(front.address, stage.queue, "a")[0].strip() == "done"
     assert waits[1] < waits[0], waits

@@ -118,7 +118,7 @@ def check_unusable_result(stage, client, payload):
     worker = client.worker(queue.node.address, queue.name)
     problem = queue.wait_for("odd", "ACKED").get("result_problem")
     assert problem and worker.attempts("odd") == [1], problem
-    assert problem in client.wait(queue.node.address, queue.name, "odd", payload)[1], "the wait does not say it"
+    assert problem in client.wait(queue.node.address, queue.name, "odd")[1], "the wait does not say it"
     wait_until("the worker's log says it", lambda: re.search(r"odd.*result|result.*odd", worker.process.log()))
 
 
@@ -138,7 +138,7 @@ def the_largest_result_arrives_whole(stage, client):
     queue.add(large="result 65536")
     client.worker(queue.node.address, queue.name)
     assert not queue.wait_for("large", "ACKED").get("result_problem")
-    assert client.wait(queue.node.address, queue.name, "large", "result 65536")[0].strip() == "x" * 65536
+    assert client.wait(queue.node.address, queue.name, "large")[0].strip() == "x" * 65536
 
 
 @scenario(without=ONE_FOLLOW_UP)

@@ -41,7 +41,6 @@ constexpr Spelling kHints[] = {
     {"task", "retry requeue", "fila dlq redrive (for a dead task), fila task run (delayed) or fila task rerun (ended)"},
     {"task", "delete remove rm", "fila task cancel, or fila task erase for the history"},
     {"task", "result", "status"},
-    {"task", "wait", "fila enqueue --wait"},
     {"task", "export", "fila task list --json --payload"},
     {"task", "search", "find"},
     {"failure", "retry", "fila failure run (for retries) or fila failure redrive (dead letters)"},

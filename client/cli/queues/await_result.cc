@@ -35,8 +35,8 @@ int AwaitResult(const Common& common, const std::string& queue, const std::strin
   const std::string id = Escape(task_id);
   StopSignals signals;
   signals.OnStop([&] {
-    console.err << "fila: task " << id << " goes on; to wait for it again, repeat this with --task-id " << id
-                << std::endl;
+    console.err << "fila: task " << id << " goes on; to wait for it again: fila task wait --queue "
+                << (queue.empty() ? "default" : queue) << " " << ShellWord(task_id) << std::endl;
     std::_Exit(kExitStopped);
   });
   if (console.err_is_terminal) {
@@ -48,7 +48,7 @@ int AwaitResult(const Common& common, const std::string& queue, const std::strin
   *request.mutable_wait() = ToProto(kWaitAtATime);
   const absl::StatusOr<v1::WaitTaskResponse> ended = AwaitEnd(common, request, console);
   const std::string name = absl::StrCat("task ", Escape(request.task_id()));
-  if (!ended.ok()) return Fail(console, absl::StrCat(name, " was added, but its end is unknown"), ended.status());
+  if (!ended.ok()) return Fail(console, absl::StrCat("the end of ", name, " is unknown"), ended.status());
   if (common.format == Format::kJson) {
     nlohmann::ordered_json json = JsonWithResult(*ended);
     json["task_id"] = request.task_id();
@@ -60,7 +60,7 @@ int AwaitResult(const Common& common, const std::string& queue, const std::strin
     const bool ends_line = console.out_is_terminal && !ended->result().empty() && !ended->result().ends_with('\n');
     const absl::Status written = Write(console.out, DataForOut(console, ended->result()) + (ends_line ? "\n" : ""));
     if (written.ok()) return kExitDone;
-    console.err << "fila: enqueue: " << written.message() << "; " << name << " is done" << std::endl;
+    console.err << "fila: " << written.message() << "; " << name << " is done" << std::endl;
     return kExitFailed;
   }
   const bool dead = ended->end() == v1::TASK_END_DEAD;

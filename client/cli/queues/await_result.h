@@ -1,4 +1,4 @@
-// `fila enqueue --wait`: waits for the end of a task, and prints its result.
+// `fila enqueue --wait` and `fila task wait`: waits for the end of a task, and prints its result.
 #ifndef FILA_CLIENT_CLI_QUEUES_AWAIT_RESULT_H_
 #define FILA_CLIENT_CLI_QUEUES_AWAIT_RESULT_H_
 

@@ -34,6 +34,7 @@ struct ImportSettings {
   std::string queue;  // empty: each task's own
   bool include_dead = false;
   bool keep_replace_keys = false;
+  std::string resume;  // the request id of an import that has stopped
 };
 
 constexpr size_t kBatchTasksMax = 1000;
@@ -54,7 +55,7 @@ constexpr Count kWithoutKey{"added_without_replace_key", "  without their replac
 constexpr Count kWithoutWait{"added_without_wait", "  without their retry delay or snooze",
                              " (to keep FIFO groups in order)"};
 constexpr Count kAlreadyThere{"already_there", "already there"};
-constexpr Count kAlreadyEnded{"already_ended", "already done or replaced here"};
+constexpr Count kAlreadyEnded{"already_ended", "already ended here"};
 constexpr Count kAlreadyDead{"already_dead", "already dead here", " (fila dlq redrive runs them again)"};
 constexpr Count kDead{"skipped_dead", "skipped, dead", " (--include-dead runs them again)"};
 constexpr Count kExpired{"skipped_expired", "skipped, expired", " (--include-dead runs them anyway)"};
@@ -360,7 +361,7 @@ class Importer {
     const int code = signal ? kExitStopped : Fail(console_, Place(line), status);
     progress_.Say(absl::StrCat("stopped ", signal ? "by a signal " : "", "at ", Place(line), ": from there on, ",
                                unknown ? "some tasks may have been added" : "nothing was added",
-                               "; to go on, import the whole input again"));
+                               "; to go on, import the whole input again, with --resume ", request_id_));
     return code;
   }
 
@@ -370,7 +371,8 @@ class Importer {
   Progress progress_;
   client::WarningLog warnings_;  // only for new tasks, because the summary explains the others
   client::Client client_;
-  const std::string request_id_ = client::MakeRequestId();  // of all tasks, because batches are split and sent again
+  // Of all tasks, because batches are split and sent again.
+  const std::string request_id_ = settings_.resume.empty() ? client::MakeRequestId() : settings_.resume;
   std::deque<Pending> pending_;
   size_t pending_bytes_ = 0;
   std::string queue_;  // of all pending tasks
@@ -416,6 +418,10 @@ void DeclareImport(Command task) {
       "also run dead letters, and tasks that expire before they can run; done and cancelled ones are always skipped");
   command.Flag("--keep-replace-keys", to.keep_replace_keys,
                "let a saved task replace the queue's task with its key, even a newer one");
+  command
+      .Text("--resume", to.resume,
+            "go on with an import that has stopped, and bring back none of the tasks that it added", TaskIdProblem)
+      .Type("ID");
   command.Check([&to](const Console& console) {
     return to.file.empty() && !console.in_has_data ? "import: a file is needed, as in: fila task import tasks.jsonl"
                                                    : "";

@@ -3,6 +3,7 @@
 #include <tuple>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "common/text/text_file.h"
 #include "nlohmann/json.hpp"
 
@@ -34,6 +35,10 @@ IndentedJson::Finding IndentedJson::Add(std::string_view line) {
   if (last == std::string_view::npos) return seen_ == Seen::kNothing || begun() ? Finding::kUnsure : Finding::kLines;
   // Parsing every line would slow down large inputs.
   if (seen_ == Seen::kJson && !begun() && (line[last] == '}' || line[last] == ']')) return Finding::kLines;
+  // A bracket alone and then an indented line were meant as a document, even if that has a mistake.
+  if (lines_ == 1 && absl::StripAsciiWhitespace(text_).size() == 1 && absl::ascii_isblank(line.front())) {
+    return Finding::kDocument;
+  }
   text_.append(line).push_back('\n');
   ++lines_;
   const JsonExtent extent = JsonExtentOf(text_);

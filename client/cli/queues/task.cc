@@ -16,6 +16,7 @@
 #include "client/cli/base/output.h"
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
+#include "client/cli/queues/await_result.h"
 #include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/notes.h"
 #include "client/cli/queues/task_choice.h"
@@ -186,6 +187,11 @@ int RunTaskStatus(const Common& common, const TaskSettings& settings, Console& c
   return ReportResultProblem(console, settings.task_id, status->result_problem());
 }
 
+int RunTaskWait(const Common& common, const TaskSettings& settings, Console& console) {
+  IgnoreSigpipe();
+  return AwaitResult(common, settings.queue, settings.task_id, console);
+}
+
 int RunTaskRerun(const Common& common, const TaskSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
   v1::RerunTaskRequest request;
@@ -291,13 +297,14 @@ void DeclareTask(Command fila) {
     const Command command = task.Add(name, help, to, run);
     command.Queue("--queue", to.queue, "queue [default]");
     command.Text("--task-id,task-id", to.task_id, "id of the task", TaskIdProblem).Required();
-    if (run == RunTaskStatus) return command;
+    if (run == RunTaskStatus || run == RunTaskWait) return command;
     command.Number("--number", to.history_number,
                    "its number in the history, if several tasks have had the id [the newest]", 1, kAny);
     return command;
   };
   add("get", "show a task: what it waits for, its attempts and its payload", RunTaskGet);
   add("status", "show only the state and the result of a task; the permission status is enough", RunTaskStatus);
+  add("wait", "wait until a task has ended, and print its result; exit code 1 unless it is done", RunTaskWait);
   task.Add("find", "look for a task's id in all queues", to, RunTaskFind)
       .Text("--task-id,task-id", to.task_id, "id of the task", TaskIdProblem)
       .Required();

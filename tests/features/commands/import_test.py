@@ -89,7 +89,7 @@ class Import(unittest.TestCase):
         self.cluster.fila("work")
         stray.fila("cluster", "snapshot", "--local", self.cluster.folder / "stray-tasks")
 
-        self.assertEqual(self.follow_the_manual(), "added: 153\nalready there: 1\nalready done or replaced here: 1\n"
+        self.assertEqual(self.follow_the_manual(), "added: 153\nalready there: 1\nalready ended here: 1\n"
                                                    "skipped, dead: 1 (--include-dead runs them again)\n")
         before, after = self.tasks(cluster=stray), self.tasks()
         for name in "task_id", "state", "payload", "payload_base64", "headers", "priority", "group", "time_limit":
@@ -287,6 +287,13 @@ class Import(unittest.TestCase):
         self.cluster.fila("queue", "update", "mail", "--max-bytes", "0")
         self.cluster.fila("task", "import", text=text)
         self.assertEqual(list(self.tasks()), ["a", "large", "b"])
+
+    def test_resuming_brings_back_no_task_that_has_ended_since(self):
+        first = lines(saved("dead"), saved("cancelled"))
+        said = self.check(first + lines(saved("c", group="\n")), code=1, added=2, stopped_at_line=3)
+        self.cluster.fila("task", "cancel", "--queue", "mail", "cancelled")
+        self.cluster.run("work", "--queue", "mail", "--exec", "exit 65")
+        self.check(first + lines(saved("c")), *said.split()[-2:], code=1, added=1, already_ended=1, already_dead=1)
 
     def test_a_pipe_is_imported_as_it_arrives_until_a_signal(self):
         self.cluster.fila("queue", "create", "mail")

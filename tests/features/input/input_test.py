@@ -162,7 +162,8 @@ class Documents(Case):
     def test_of_several_lines_add_no_task(self) -> None:
         documents = [json.dumps(value, indent=2) for value in ({"to": "ana"}, [1], [{"n": n} for n in range(9000)])]
         for text in (*documents, "\ufeff\r\n" + documents[0].replace("\n", "\r\n"), f"{documents[0]}\n{documents[0]}",
-                     '[{"n": 1},\n {"n": 2}]\n', '{"to": "ana",\n "cut": 1,\n "short":'):
+                     '[{"n": 1},\n {"n": 2}]\n', '{"to": "ana",\n "cut": 1,\n "short":',
+                     '{\n  "mean": NaN\n}\n', "[\n\t1,\n]"):
             code, _, said = run("fila", "enqueue", "--queue", self.queue, data=text.encode())
             self.assertEqual((code, self.tasks()), (2, []), text[:50])
             self.assertRegex(said, r"nothing was added.*--file.*jq -c '\.\[\]'")

@@ -52,7 +52,7 @@ class Surprises(Case):
     def test_a_repeat_with_other_options_is_explained_once(self):
         self.said("enqueue --queue ranked --task-id a x")
         self.assertRegex(self.said("enqueue --queue ranked --task-id a --priority 5 x"),
-                         r"\Afila: task a: .*\(OPTIONS_IGNORED\)\n\Z")
+                         r"\Afila: task a: .*\(OPTIONS_IGNORED\)\n.*added before.*\n\Z")
 
     def test_the_id_of_a_task_that_will_not_run_can_be_used_again(self):
         c = self.cluster

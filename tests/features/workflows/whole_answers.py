@@ -24,6 +24,20 @@ class Results(Case):
                 self.assertEqual((fields.get("result"), len(fields["partial_result"])), (None, 65536))
 
 
+class Waits(Case):
+    def test_waiting_again_brings_no_task_back(self) -> None:
+        c = self.cluster
+        for task_id in "done", "cancelled":
+            c.add("waits", task_id)
+        c.fila("task", "cancel", "--queue", "waits", "cancelled")
+        waiting = self.start("task", "wait", "--queue", "waits", "done")
+        c.fila("work", "--queue", "waits", "--exec", "echo result")
+        self.assertEqual((waiting.stdout.read(), waiting.wait(PATIENCE_SECONDS)), ("result\n", 0))
+        ran = c.run("task", "wait", "--queue", "waits", "cancelled")
+        self.assertEqual((ran.returncode, c.task("waits", "cancelled")["state"]), (1, "TASK_STATE_CANCELLED"))
+        self.assertIn("was cancelled", ran.stderr)
+
+
 class LateAcks(Case):
     def test_a_command_that_succeeds_while_its_worker_is_frozen_runs_once(self) -> None:
         c = self.cluster

@@ -22,7 +22,7 @@ from settings_files import SettingsFiles  # noqa: F401
 from spellings import Spellings  # noqa: F401
 from surprises import Surprises  # noqa: F401
 from waiting import Waiting  # noqa: F401
-from whole_answers import DeadLetters, LateAcks, Lists, Results  # noqa: F401
+from whole_answers import DeadLetters, LateAcks, Lists, Results, Waits  # noqa: F401
 
 if __name__ == "__main__":
     main()
