@@ -477,7 +477,7 @@ class Faults(unittest.TestCase):
     def test_a_relay_says_so_if_it_must_stop_before_its_delete(self) -> None:
         relay, _ = self.catch_before_delete()
         self.assertEqual(relay.stop(), 1)
-        self.assertIn("could not delete the rows of 1 added", relay.log())
+        self.assertIn("could not delete 1 relayed row;", relay.log())
 
     def freeze_while_it_reads(self, payload: str) -> None:
         """The first relay has the lock, and gets its rows only after a second one has sent them."""
