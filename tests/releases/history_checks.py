@@ -80,6 +80,7 @@ class HistoryChecks(ControlChecks):
     def check_outrun_key(self, queue):
         for leased in [leased for leased in self.expected["leases"] if leased["queue"] == queue]:
             self.expected["leases"].remove(leased)
-            self.assertEqual(self.nodes.settle("Nack", leased, delay="0s"), "ACK_STATUS_OK")
+            delay = {"older": "3600s", "newer": "0s"}[leased["task_id"]]
+            self.assertEqual(self.nodes.settle("Nack", leased, delay=delay), "ACK_STATUS_OK")
         self.assertEqual(self.nodes.drain(queue), ["newer"])
         self.assertEqual(self.nodes.task(queue, "older")["task"]["replaced_by"], "newer")
