@@ -183,7 +183,8 @@ bool QueueOracle::LacksRoom(const storage::v1::EnqueueCommand& command, int from
     const IdUse::Kind use = UseOf(command.queue(), added, command.call()).kind;
     if ((use != IdUse::Kind::kNew && use != IdUse::Kind::kReuse) || !ids.insert(added.task_id()).second) continue;
     const std::string key = ReplaceKeyOf(added);
-    if (const Task* old = FindReplaceable(command.queue(), key)) newest.emplace(key, old->bytes);
+    const Task* old = FindReplaceable(command.queue(), key);
+    if (old != nullptr && old->state != Task::State::kDead) newest.emplace(key, old->bytes);
     const bool replaces = newest.contains(key);
     const int64_t more = std::ssize(added.payload()) - (replaces ? newest.at(key) : 0);
     if (!key.empty()) newest[key] = std::ssize(added.payload());

@@ -21,7 +21,9 @@ bool KeyIndex::FindWaiting(const CachedQueue& queue, std::string_view key, std::
 std::optional<uint64_t> KeyIndex::BytesOfWaiting(const CachedQueue& queue, std::string_view key) {
   std::string task_id;
   TaskRow row;
-  return FindWaiting(queue, key, &task_id, &row) ? std::optional(row.content_bytes) : std::nullopt;
+  // Not a dead one: an earlier task of the same command could bring it back without its key.
+  const bool frees = FindWaiting(queue, key, &task_id, &row) && row.state != TaskState::kDead;
+  return frees ? std::optional(row.content_bytes) : std::nullopt;
 }
 
 bool KeyIndex::IsWaiting(const CachedQueue& queue, std::string_view key, std::string_view task_id) {

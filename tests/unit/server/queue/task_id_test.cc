@@ -228,5 +228,19 @@ TEST_F(TaskId, ARedriveWithoutTheKeyCanNotBeReplaced) {
   EXPECT_THAT(Drain(), ElementsAre("a"));
 }
 
+TEST_F(TaskId, AnAtomicBatchCountsOnNoPlaceOfATaskThatItBringsBack) {
+  storage::v1::TaskToAdd brief = Keyed(Task("a"));
+  brief.set_ttl_us(kSecondUs);
+  Send(Try(1, brief));
+  Configure([](auto* settings) { settings->set_max_tasks(1); });
+  Pass(kSecondUs);
+  Tick();
+  Command both = Try(2, Task("a"));
+  *both.mutable_enqueue()->add_tasks() = Keyed(Task("b"));
+  both.mutable_enqueue()->set_atomic(true);
+  Run({both});
+  EXPECT_EQ(Counts().dead, 1U);
+}
+
 }  // namespace
 }  // namespace fila::queue::testing
