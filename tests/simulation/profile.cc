@@ -341,6 +341,15 @@ void RefuseOften(Profile* profile) {
   profile->options.limits.enqueue_work = {.least = 1, .first = 1, .most = 2000, .step = 100};
 }
 
+// Few tasks wait, so one that was nacked is leased again before the nack's duplicate arrives.
+void LeaseAgainSoon(Profile* profile) {
+  profile->no_call_may_fail = false;
+  profile->network = {.mode = LinkMode::kDatagram, .slow_chance = 0.3, .duplicate = 0.5};
+  profile->clients.prefer_leader = false;
+  profile->clients.enqueue = 0.15;
+  profile->clients.max_attempts = 0;
+}
+
 void OperateOften(Profile* profile) { profile->clients.operate = 0.3; }
 void OrderOften(Profile* profile) {
   profile->clients.ordered = 0.8;
@@ -495,7 +504,13 @@ const std::vector<NamedBug>& AllBugs() {
       {"token_not_checked", 3, 300, "15 an epoch is raised only", PlantedBug::kTokenNotChecked, {}, RepeatTokens},
       {"dedup_forgotten_at_failover", 3, 300, "checker 6 one task id", PlantedBug::kDedupForgottenAtFailover},
       {"expiry_not_replicated", 3, 300, "7 no two nodes apply different", PlantedBug::kExpiryNotReplicated},
-      {"nack_forgotten_by_next_lease", 3, 300, "checker 9 an answer says", PlantedBug::kNackForgottenByNextLease},
+      {"nack_forgotten_by_next_lease",
+       3,
+       300,
+       "checker 9 an answer says",
+       PlantedBug::kNackForgottenByNextLease,
+       {},
+       LeaseAgainSoon},
       {"extension_done_again", 3, 300, "10 at most one live lease per task", PlantedBug::kExtensionDoneAgain},
       {"repeat_is_duplicate", 3, 300, "checker 6 a duplicate", PlantedBug::kRepeatIsDuplicate},
       {"outcome_forgotten", 3, 300, "checker 9 an answer says", PlantedBug::kOutcomeForgotten},
@@ -577,7 +592,8 @@ const std::vector<NamedBug>& AllBugs() {
       {"refund_forgotten", 3, 300, "a group shows its settings", PlantedBug::kRefundForgotten, {}, UseControls},
       {"old_payload_runs_last", 3, 100, "the newest payload", PlantedBug::kOldPayloadRunsLast, {}, UseControls},
       {"key_overlaps", 3, 100, "one task of a key runs", PlantedBug::kKeyOverlaps, {}, UseControls},
-      {"retry_revives", 3, 300, "a retry brings nothing back", PlantedBug::kRetryRevives, {}, RepeatOften},
+      // A retry that redrives its dead letter hears that it has added the task.
+      {"retry_revives", 3, 300, "checker 6 a duplicate", PlantedBug::kRetryRevives, {}, RepeatOften},
       {"parent_abandoned", 3, 300, "a set is abandoned only", PlantedBug::kParentAbandoned, {}, RedriveMembers},
       ResizeBug("config_counts_at_once", 100, "24 a CONFIG makes voters only", PlantedBug::kConfigCountsAtOnce),
       ResizeBug("nominee_keeps_quorum", 1000, "24 a quorum that elects", PlantedBug::kNomineeKeepsQuorum),
