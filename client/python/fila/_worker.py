@@ -6,6 +6,7 @@ What a handler's end means for its task is decided here, without a server; _run.
 from __future__ import annotations
 
 import inspect
+import os
 import random
 import sys
 import types
@@ -122,6 +123,7 @@ def task_of(task: queue_pb2.LeasedTask, leased_until: float) -> Task:
                   leased_until, set=task.set, traceparent=task.traceparent, tracestate=task.tracestate,
                   deferred=task.deferred, snoozes=task.snoozes, group=task.group, priority=task.priority,
                   enqueued_at=datetime.fromtimestamp(task.enqueue_time.ToMicroseconds() / 1e6, timezone.utc))
+    setattr(leased, "_process", os.getpid())
     leased.last_attempt = task.last_attempt
     if task.checkpoint:
         leased.checkpoint = checkpoint_in(task.checkpoint)

@@ -182,7 +182,9 @@ class FinishedSet:
 class Task(_Body):
     """A task that a worker has. Its lease is extended for as long as the handler runs."""
 
-    __slots__ = ("_save",)  # it leads to the whole worker, so vars(), asdict and copies must leave it out
+    # vars(), asdict and copies must leave these out. One leads to the whole worker, and the other says in which process
+    # leased_until moves on.
+    __slots__ = ("_save", "_process")
 
     queue: str  # the queue that it came from
     id: str  # the same in every attempt
@@ -205,7 +207,6 @@ class Task(_Body):
     checkpoint: Any = field(default=None, repr=False)  # what save_checkpoint last got, in this delivery or an earlier one
     stopping: bool = field(default=False, repr=False)  # the worker has begun to stop; `raise Later(0)` hands the task back
     _warned: bool = field(default=False, init=False, repr=False)  # the handler knows that the lease is lost
-    _process: int = field(default_factory=os.getpid, init=False, repr=False)  # where leased_until moves on; 0 in a copy
     _progress: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)  # the last report
     _progress_sent: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)
     _accepted: bool = field(default=False, init=False, repr=False)  # the cluster has accepted this attempt's ack or nack
@@ -215,16 +216,20 @@ class Task(_Body):
     _epilogue_only_logs: bool = field(default=False, init=False, repr=False)  # so it needs no slot of the worker
 
     def __getstate__(self) -> Dict[str, Any]:
-        return {**vars(self), "_epilogue": None, "_process": 0}
+        return {**vars(self), "_epilogue": None}
 
     @property
     def lease_lost(self) -> bool:
         """Another worker may have the task now, because it has timed out, an operator cancelled it, or no node could be
         reached for too long. A long handler should stop. Once it has seen True here, what it returns does not count.
         A copy, as in a process pool, sees only the time limit."""
-        has_ended = _clock.now() >= self.leased_until and self._process == os.getpid()
+        has_ended = _clock.now() >= self.leased_until and not self._is_copy()
         self._warned = self._warned or has_ended or self.timed_out
         return self._warned
+
+    def _is_copy(self) -> bool:
+        """A task without a token was made by a test."""
+        return bool(self.lease_token) and getattr(self, "_process", None) != os.getpid()
 
     @property
     def timed_out(self) -> bool:

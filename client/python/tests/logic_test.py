@@ -538,8 +538,8 @@ class Tasks(unittest.TestCase):
         self.assertEqual(fila.NewTask("x", at=moment).message().deliver_at.ToJsonString(), "2026-12-24T16:30:00Z")
 
     def test_have_copies_that_do_not_take_an_old_deadline_for_a_lost_lease(self):
-        task = fila.Task("mail", "7", b"x", leased_until=0.0)
-        self.assertFalse(pickle.loads(pickle.dumps(task)).lease_lost)
+        task = workers.task_of(queue_pb2.LeasedTask(task_id="7", lease_token=9), leased_until=0.0)
+        self.assertFalse(pickle.loads(pickle.dumps(task)).lease_lost or dataclasses.replace(task, id="8").lease_lost)
         with mock.patch("os.getpid", return_value=-1):  # as in a forked child
             self.assertFalse(task.lease_lost)
         self.assertTrue(task.lease_lost)
