@@ -56,7 +56,7 @@ class Application:
         self._queue.add(long="hang 1")
         threads = concurrent.futures.ThreadPoolExecutor(1)
         stage.callback(threads.shutdown, wait=False)
-        self._wait = threads.submit(client.wait, node.servers, "awaited", "one", "question")
+        self._wait = threads.submit(client.wait, node.servers, "awaited", "one")
         wait_until("the wait has begun", lambda: self._wait.done() or node.metric(1, "fila_open_streams"))
         assert not self._wait.done(), self._wait.result()
         self.worker = client.worker(node.servers, stage.queue, concurrency=2, lease=9)

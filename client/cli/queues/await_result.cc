@@ -36,7 +36,7 @@ int AwaitResult(const Common& common, const std::string& queue, const std::strin
   StopSignals signals;
   signals.OnStop([&] {
     console.err << "fila: task " << id << " goes on; to wait for it again: fila task wait --queue "
-                << (queue.empty() ? "default" : queue) << " " << ShellWord(task_id) << std::endl;
+                << (queue.empty() ? "default" : queue) << " --task-id=" << ShellWord(task_id) << std::endl;
     std::_Exit(kExitStopped);
   });
   if (console.err_is_terminal) {

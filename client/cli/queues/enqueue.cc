@@ -480,8 +480,8 @@ bool MeantAsQueue(const Common& common, const std::string& word) {
 int FailForUnreadInput(const EnqueueSettings& settings, const Console& console, int exit_code) {
   Note(console, "stdin was not read, because ", Quoted(settings.payload), " is the payload",
        exit_code == kExitWrongUse ? "; nothing was added" : ", which was added as a task",
-       ". To add the lines to that queue: fila enqueue --queue ", settings.payload,
-       ". If you did mean the payload, add --queue default");
+       ". If you did mean that, add --queue default. To add the lines to that queue: fila enqueue --queue ",
+       settings.payload);
   return exit_code;
 }
 

@@ -168,10 +168,6 @@ void NoteUpdate(client::Client& client, Console& console, const v1::UpdateQueueR
   }
   *stats->mutable_settings() = after;
   if (!request.apply_to_existing()) NoteExpiry(console, asked, before, *stats);
-  if (stats->delayed() > 0 && FromProto(asked.default_ttl()) > absl::ZeroDuration()) {
-    Note(console, "--ttl includes delays, so a task that gets it and is due later never runs; to see the ",
-         NumberOf(stats->delayed(), "delayed task"), ": fila task list --queue ", request.queue(), " --state delayed");
-  }
   NoteSize(console, asked, *stats);
   if (!before) return;
   NotePast(console, *before, *stats);

@@ -112,8 +112,9 @@ class Leftovers(Case):
         self.said("set close over")
         self.assertIn("its follow-up task was added", self.said("set delete over"))
 
-    def test_a_ttl_for_existing_tasks_can_end_during_their_delays(self):
+    def test_a_ttl_for_existing_tasks_spares_their_delays(self):
         self.cluster.add("reminders", "soon", delay="3600s")
-        self.assertIn("includes delays", self.said("queue update reminders --ttl 10m"))
-        self.assertIn("includes delays", self.said("queue update reminders --ttl 10m --existing"))
+        self.assertEqual(self.said("queue update reminders --ttl 10m --existing"), "")
+        task = self.cluster.task("reminders", "soon")
+        self.assertGreater(task["expire_time"], task["due_time"])
         self.assertEqual(self.said("queue update reminders --ttl 0 --existing"), "")
