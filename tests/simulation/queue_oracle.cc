@@ -510,6 +510,10 @@ void QueueOracle::OnEnqueueSeveral(const storage::v1::EnqueueSeveralCommand& com
     if (command.parts(i).queue() == part.queue()) so_far.mutable_tasks()->MergeFrom(command.parts(i).tasks());
   }
   const Ticket call = MarkerIn(part);
+  if (cause->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_ID_CANCELLED ||
+      cause->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_ID_DEAD) {
+    return OnRefused(part, 0, call, UseOf(part.queue(), part.tasks(0), call), cause->kind());
+  }
   NoteRefusal(part.tasks(0).task_id(), call, part.queue());
   if (outcomes_.at(call).size() > 1 || !fading_.empty()) return;  // a late copy can be refused for an earlier reason
   const bool paused = cause->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED;

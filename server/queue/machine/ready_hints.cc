@@ -33,7 +33,7 @@ void ReadyHints::Note(const CachedQueue& queue) {
   if (hint.ready > 0) hint.others = std::min(hint.ready, OthersDeliverable(queue));
   hint.ready = std::min(hint.ready, hint.others + queue.row.suspects);
   NoteLimitedWorkers(queue, &hint);
-  if (hint.ready > 0) hint.task_bytes = queue.row.bytes / queue.row.tasks();
+  if (hint.ready > 0) hint.task_bytes = queue.row.bytes / std::max<uint64_t>(queue.row.tasks(), 1);
   if (queue.row.ready > 0) hint.next_us = TokenBucket(queue).NextUs(entry_.now_us);
   // With this, the entry that opens a group can lease its task, too.
   const bool waits_for_groups = hint.ready == 0 && hint.next_us == 0 && queue.row.laned > 0;
