@@ -156,8 +156,11 @@ void QueueOracle::OnTick(const storage::v1::TickCommand& command, const storage:
       enqueue.mutable_tasks(0)->set_task_id(task.task_id());
       const storage::v1::EnqueueOutcome& one = outcome.added(added++);
       OnEnqueue(enqueue, one);
-      // A duplicate was added before a clock that was far ahead was set right.
-      refused = !one.exceptions().empty() && one.exceptions(0).kind() != storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE;
+      // A task whose id is taken was added before a clock that was far ahead was set right.
+      refused = std::ranges::any_of(one.exceptions(), [](const storage::v1::EnqueueException& exception) {
+        return exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL ||
+               exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED;
+      });
       if (refused) break;
       ++schedule.ticks;
       if (schedule.definition.skip_overlap() && apply_version_ >= queue::kApplyVersionOfSkippedTicks) {
