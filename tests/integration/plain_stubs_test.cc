@@ -69,6 +69,9 @@ class PlainStubs : public ::testing::Test {
   v1::FirstTaskState FirstStateOf(const std::string& id) {
     return Call(&Queues::Enqueue, StrCat("task { task_id: '", id, "' }")).receipt().first_state();
   }
+  std::string RefusalOf(const std::string& id) {
+    return Call(&Queues::EnqueueBatch, StrCat("tasks { task_id: '", id, "' }")).results(0).error().message();
+  }
 
   Cluster cluster_{3};
   std::shared_ptr<grpc::Channel> channel_;
@@ -91,7 +94,7 @@ TEST_F(PlainStubs, ATimeLimitEndsAnAttemptAlsoAfterARestartWithoutOneNode) {
   Call(&Queues::ExtendLease, StrCat("leases { ", LeaseOf(task), "} lease_duration { seconds: 3600 }"));
   EXPECT_EQ(Call(&Queues::WaitTask, "task_id: 'hangs' wait { seconds: 30 }").reason(), "timed out");
   EXPECT_EQ(Call(&Admin::GetTask, "task_id: 'hangs'").task().last_attempt().end(), v1::ATTEMPT_END_TIMED_OUT);
-  EXPECT_EQ(FirstStateOf("hangs"), v1::FIRST_TASK_STATE_DEAD);
+  EXPECT_THAT(RefusalOf("hangs"), HasSubstr("is a dead letter"));
 }
 
 TEST_F(PlainStubs, AWorkerThatHoldsASuspectHoldsUpNoOtherWorker) {
@@ -178,8 +181,7 @@ TEST_F(PlainStubs, FinishedWorkStaysFinishedAndDuplicatesSaySo) {
   const v1::GetTaskResponse odd = Call(&Admin::GetTask, "task_id: 'odd'");
   EXPECT_EQ(odd.result() + " " + odd.result_problem(), "half cut");
   EXPECT_EQ(Call(&Admin::PurgeQueue, "queue: 'default'").cancelled(), 1000U);
-  EXPECT_EQ(Call(&Queues::EnqueueBatch, "tasks { task_id: 'later' }").results(0).receipt().first_state(),
-            v1::FIRST_TASK_STATE_CANCELLED);
+  EXPECT_THAT(RefusalOf("later"), HasSubstr("was cancelled"));
 }
 
 TEST_F(PlainStubs, EveryAnswerFitsTheDefaultLimit) {
