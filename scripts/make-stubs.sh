@@ -78,10 +78,10 @@ PYTHON
 go_stubs() {
   local out=${directory:-client/go/filapb} path=${1:-fila.example/fila/filapb} options proto
   local -r services=(fila/v1/{admin,broadcast,cluster,queue,schedule,set,worker}.proto)
-  command -v go >/dev/null || fail "Go is missing; install version 1.24 or later from https://go.dev/dl"
+  command -v go >/dev/null || fail "Go is missing; install version 1.27 or later from https://go.dev/dl"
   export GOBIN=$PWD/.cache/bin
-  go install google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.5
-  go install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.5.1
+  go install google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.12
+  go install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.2
   options=module=$path
   for proto in "${services[@]}"; do options+=,M$proto=$path; done
   mkdir -p "$out"

@@ -1,13 +1,13 @@
 # Programs for the tests that we don't install as packages. They go to .cache/bin. Sourced by run-tests.sh after packages.sh, at
 # the top of the tree.
 
-# PACKAGE@VERSION, by Go's name (the program is called as the package's last part), and the Go that it needs.
+# PACKAGE@VERSION, by Go's name. The program is called as the package's last part.
 fila_go_tools=(
-  'github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.3 1.21'
-  'github.com/bojand/ghz/cmd/ghz@v0.120.0 1.21'
-  'github.com/bufbuild/buf/cmd/buf@v1.65.0 1.24'
+  github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4
+  github.com/bojand/ghz/cmd/ghz@v0.121.0
+  github.com/bufbuild/buf/cmd/buf@v1.76.0
 )
-readonly fila_go_seconds_max=1800
+readonly fila_go_version=1.27 fila_go_seconds_max=1800
 fila_tool_directory=$PWD/.cache/bin
 # For what takes long to make, and is the same in every clone.
 fila_shared_cache=${XDG_CACHE_HOME:-${HOME:-$PWD}/.cache}/fila
@@ -28,13 +28,12 @@ fila_has_go() {
 
 # fila_install_go_tools NAME…: builds those that are not at hand, and says why if it can't.
 fila_install_go_tools() {
-  local entry tool go name
-  for entry in "${fila_go_tools[@]}"; do
-    read -r tool go <<<"$entry"
+  local tool name
+  for tool in "${fila_go_tools[@]}"; do
     name=$(basename "${tool%@*}")
     [[ " $* " == *" $name "* ]] || continue
     command -v "$name" && continue
-    fila_has_go "$go" || { echo "not installed: $name, which needs Go $go or later"; continue; }
+    fila_has_go "$fila_go_version" || { echo "not installed: $name, which needs Go $fila_go_version or later"; continue; }
     GOBIN=$fila_tool_directory GOTOOLCHAIN=local go install "$tool" || echo "not installed: $name, because go install failed"
   done
 }

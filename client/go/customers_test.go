@@ -12,7 +12,6 @@ import (
 	"fila.example/fila/filapb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 )
 
 func TestARefusedTaskStaysAheadOfANewerOneWithItsKey(t *testing.T) {
@@ -80,7 +79,7 @@ func TestAReplacedTaskLeadsToItsSuccessorThroughAPauseAndSnoozes(t *testing.T) {
 	}
 	admin := filapb.NewAdminServiceClient(client.Conn())
 	pause := func(paused bool) {
-		check(admin.UpdateGroup(ctx, &filapb.UpdateGroupRequest{Queue: "mail", Group: "ana", Settings: &filapb.GroupSettings{Paused: proto.Bool(paused)}}))
+		check(admin.UpdateGroup(ctx, &filapb.UpdateGroupRequest{Queue: "mail", Group: "ana", Settings: &filapb.GroupSettings{Paused: new(paused)}}))
 	}
 	check(client.Enqueue(ctx, "mail", fila.Task{ID: "old", ReplaceKey: "page", Group: "ana"}))
 	pause(true)

@@ -61,15 +61,13 @@ func TestCallHandlerSeesNextTasksFromGoroutinesAndCopies(t *testing.T) {
 	_, next, err := fila.CallHandler(t.Context(), func(_ context.Context, task *fila.Delivery) ([]byte, error) {
 		var adders sync.WaitGroup
 		for range 8 {
-			adders.Add(1)
-			go func() {
-				defer adders.Done()
+			adders.Go(func() {
 				copied := *task
 				for range 50 {
 					copied.Then("next", fila.Task{})
 					task.Then("next", fila.Task{})
 				}
-			}()
+			})
 		}
 		adders.Wait()
 		return nil, nil

@@ -1,6 +1,6 @@
 package fila
 
-import "github.com/google/uuid"
+import "uuid"
 
 // requestID tells one call that adds tasks from other calls with the same task ids. It is made when a task needs it.
 type requestID string
@@ -18,4 +18,4 @@ func (r *requestID) of(task Task, madeID string) string {
 
 // newID returns a UUID of version 7. Each sorts after the one before, also within a millisecond. Nodes store such ids
 // faster than random ones.
-func newID() string { return uuid.Must(uuid.NewV7()).String() }
+func newID() string { return uuid.NewV7().String() }

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 )
 
 // changingNode has no leader at first. It loses the answer to the first removal, and each one changes its voters.
@@ -55,7 +54,7 @@ func TestAllAttemptsOfAMemberChangeNameTheSameVoters(t *testing.T) {
 	}
 	defer client.Close()
 	reused := &filapb.RemoveMemberRequest{NodeId: 2}
-	for _, request := range []*filapb.RemoveMemberRequest{reused, reused, {NodeId: 2, SeenConfigurationIndex: proto.Uint64(0)}} {
+	for _, request := range []*filapb.RemoveMemberRequest{reused, reused, {NodeId: 2, SeenConfigurationIndex: new(uint64(0))}} {
 		if _, err := filapb.NewClusterServiceClient(client.Conn()).RemoveMember(t.Context(), request); err != nil {
 			t.Fatal(err)
 		}

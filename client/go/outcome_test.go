@@ -13,7 +13,6 @@ import (
 
 	"fila.example/fila"
 	"fila.example/fila/filapb"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
@@ -61,7 +60,7 @@ func TestAFailureKeepsItsStackTrace(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	admin := filapb.NewAdminServiceClient(client.Conn())
-	check(admin.CreateQueue(ctx, &filapb.CreateQueueRequest{Queue: "mail", Settings: &filapb.QueueSettings{MaxAttempts: proto.Uint32(1)}}))
+	check(admin.CreateQueue(ctx, &filapb.CreateQueueRequest{Queue: "mail", Settings: &filapb.QueueSettings{MaxAttempts: new(uint32(1))}}))
 	start(t, fila.Worker{Client: client, Queue: "mail", Handler: func(_ context.Context, d *fila.Delivery) ([]byte, error) {
 		return nil, cases[d.ID].fail()
 	}})

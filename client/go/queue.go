@@ -10,7 +10,6 @@ import (
 	"fila.example/fila/filapb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 )
@@ -120,14 +119,14 @@ func (s QueueSettings) message() *filapb.QueueSettings {
 		expired = filapb.ExpiredTasks_EXPIRED_TASKS_DROP
 	}
 	return &filapb.QueueSettings{
-		LeaseDuration: durationpb.New(s.LeaseDuration), MaxAttempts: proto.Uint32(uint32(s.MaxAttempts)),
+		LeaseDuration: durationpb.New(s.LeaseDuration), MaxAttempts: new(uint32(s.MaxAttempts)),
 		RetryDelay: durationpb.New(s.RetryDelay), RetryDelayMax: durationpb.New(s.RetryDelayMax),
 		DedupWindow: durationpb.New(s.DedupWindow), DefaultTtl: durationpb.New(s.DefaultTTL), TimeLimit: durationpb.New(s.TimeLimit),
 		ExpiredTasks: expired, OrderedGroups: &s.OrderedGroups, DeadLetterRetention: durationpb.New(s.DeadLetterRetention),
-		MaxTasks: proto.Uint64(uint64(s.MaxTasks)), MaxBytes: proto.Uint64(uint64(s.MaxBytes)),
-		MaxLeased: proto.Uint32(uint32(s.MaxLeased)), MaxLeasedPerGroup: proto.Uint32(uint32(s.MaxLeasedPerGroup)),
+		MaxTasks: new(uint64(s.MaxTasks)), MaxBytes: new(uint64(s.MaxBytes)),
+		MaxLeased: new(uint32(s.MaxLeased)), MaxLeasedPerGroup: new(uint32(s.MaxLeasedPerGroup)),
 		Rate: s.Rate.message(), RatePerGroup: s.RatePerGroup.message(),
-		KeepDone: durationpb.New(s.KeepDone), KeepDoneBytes: proto.Uint64(uint64(s.KeepDoneBytes)),
+		KeepDone: durationpb.New(s.KeepDone), KeepDoneBytes: new(uint64(s.KeepDoneBytes)),
 	}
 }
 

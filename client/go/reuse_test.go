@@ -25,16 +25,14 @@ func TestGoroutinesCanAddNextTasksFromReusedBuffers(t *testing.T) {
 		start(t, fila.Worker{Client: client, Queue: "mail", Handler: func(_ context.Context, task *fila.Delivery) ([]byte, error) {
 			var adders sync.WaitGroup
 			for adder := range 8 {
-				adders.Add(1)
-				go func() {
-					defer adders.Done()
+				adders.Go(func() {
 					next := fila.Task{Headers: map[string]string{}}
 					for number := range 100 {
 						next.ID = fmt.Sprint(adder, "-", number)
 						next.Payload, next.Headers["id"] = append(next.Payload[:0], next.ID...), next.ID
 						task.Then("next", next)
 					}
-				}()
+				})
 			}
 			adders.Wait()
 			return nil, nil

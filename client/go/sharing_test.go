@@ -157,13 +157,11 @@ func TestManyGoroutinesAndSlotsNeedFewCalls(t *testing.T) {
 	client.GatherPatiently()
 	var callers sync.WaitGroup
 	for range 20 {
-		callers.Add(1)
-		go func() {
-			defer callers.Done()
+		callers.Go(func() {
 			for range 50 {
 				succeeds(t)(client.Enqueue(t.Context(), "mail", fila.Task{}))
 			}
-		}()
+		})
 	}
 	callers.Wait()
 	start(t, fila.Worker{Client: client, Queue: "mail", Concurrency: 20, Handler: succeed})

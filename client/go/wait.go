@@ -54,8 +54,7 @@ func incomplete(taskID, problem string) error {
 func (c *Client) Wait(ctx context.Context, queue, taskID string) ([]byte, error) {
 	for {
 		response, err := c.waitOnce(ctx, queue, taskID)
-		var failure *Error
-		if errors.As(err, &failure) && failure.retry {
+		if failure, ok := errors.AsType[*Error](err); ok && failure.retry {
 			if sleep(ctx, retryAfterMax) == nil {
 				continue
 			}

@@ -16,7 +16,7 @@ from harness import TOP, main
 
 MOVED = "#include <string>\nint {}(std::string a) {{\n  std::string b = std::move(a);\n  return a.size();\n}}\n"
 PRINTS = 'package main\n\nimport "fmt"\n\nfunc {}() {{ fmt.Printf("%d", {}) }}\n'
-MODULE = "module example\n\ngo 1.24\n"
+MODULE = "module example\n\ngo 1.27.0\n"
 GO_CHECK = ("tests/support/check-go.sh", "scripts/tools.sh")
 CACHES = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
 MISTYPED = "/** @type {(a: number) => string} */\nexport const text = (a) => a;\n"

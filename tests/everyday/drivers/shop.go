@@ -88,12 +88,10 @@ func work(client *fila.Client, slots int, queues []string) {
 	defer stop()
 	var workers sync.WaitGroup
 	for _, queue := range queues {
-		workers.Add(1)
-		go func() {
-			defer workers.Done()
+		workers.Go(func() {
 			worker := fila.Worker{Client: client, Queue: queue, Handler: handle, Concurrency: slots}
 			check(worker.Run(ctx))
-		}()
+		})
 	}
 	workers.Wait()
 }

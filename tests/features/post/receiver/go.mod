@@ -1,5 +1,5 @@
 module fila.example/receiver
 
-go 1.24
+go 1.27.0
 
-require github.com/standard-webhooks/standard-webhooks/libraries v1.3.0
+require github.com/standard-webhooks/standard-webhooks/libraries v1.4.2
