@@ -67,8 +67,8 @@ Worker::Worker(Client& client, WorkerOptions options, Handler handler, Stoppable
   if (stoppable != nullptr && !is_sure) stoppable = WithoutLateDone(std::move(stoppable));
   if (handler != nullptr) stoppable = WithToken(std::move(handler));
   if (with_attempt != nullptr) stoppable = WithToken(std::move(with_attempt), core_->desk());
-  // Only now, because a handler may call this worker.
-  core_->Start(WithSaves(std::move(stoppable), core_->desk(), is_sure));
+  if (stoppable != nullptr) stoppable = WithSaves(std::move(stoppable), core_->desk(), is_sure);
+  core_->Start(std::move(stoppable));  // only now, because a handler may call this worker
 }
 
 Worker::~Worker() {
