@@ -5,6 +5,7 @@ fila_layer(NAME fila_common
     text/escape.cc text/host_port.cc text/names.cc text/number.cc text/path_setting.cc text/quoted.cc
     text/rate_text.cc text/text_file.cc text/trace_context.cc text/values.cc
     time/local_zone.cc time/time_text.cc
+    tls/memory_file.cc tls/tls_copies.cc
   LINK fila_messages absl::cleanup absl::cord absl::random_random absl::status absl::statusor absl::strings absl::time)
 target_include_directories(fila_common SYSTEM PRIVATE ${UTFCPP_INCLUDE_DIR})
 set_source_files_properties(base/version.cc PROPERTIES

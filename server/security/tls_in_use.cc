@@ -1,27 +1,11 @@
 #include "server/security/tls_in_use.h"
 
-#include <string>
 #include <utility>
 
 #include "common/text/quoted.h"
 #include "server/common/log.h"
 
 namespace fila::security {
-namespace {
-
-// The blocks of `pem` whose label ends with `kind`. A key's file can also hold certificates, and the other way round.
-std::string BlocksOfKind(const std::string& pem, const std::string& kind) {
-  std::string blocks;
-  for (size_t begin = pem.find("-----BEGIN "); begin != std::string::npos;) {
-    const size_t next = pem.find("-----BEGIN ", begin + 1);
-    const std::string block = pem.substr(begin, next - begin);
-    if (block.find(kind + "-----") < block.find('\n')) blocks += block + "\n";
-    begin = next;
-  }
-  return blocks;
-}
-
-}  // namespace
 
 TlsInUse::TlsInUse(const TlsFiles& files, TlsMaterial material)
     : files_for_grpc_(files), material_(std::make_shared<const TlsMaterial>(std::move(material))) {
@@ -30,9 +14,9 @@ TlsInUse::TlsInUse(const TlsFiles& files, TlsMaterial material)
     return;
   }
   has_copies_ = true;
-  files_for_grpc_ = {.certificate = identity_.path(),
-                     .key = identity_.path(),
-                     .authorities = files.authorities.empty() ? "" : authorities_.path()};
+  files_for_grpc_ = {.certificate = copies_.identity_path(),
+                     .key = copies_.identity_path(),
+                     .authorities = copies_.authorities_path()};
 }
 
 std::shared_ptr<const TlsMaterial> TlsInUse::material() const {
@@ -53,14 +37,8 @@ absl::Status TlsInUse::Replace(TlsMaterial material) {
   return absl::OkStatus();
 }
 
-// The certificate and its key share a file, so that they change together. gRPC reads that file once for each, and
-// starts again if the modification time has changed in between.
 absl::Status TlsInUse::Copy(const TlsMaterial& material) {
-  if (material.authorities.trust != nullptr) {
-    if (absl::Status status = authorities_.Replace(material.authorities.pem); !status.ok()) return status;
-  }
-  return identity_.Replace(BlocksOfKind(material.identity.certificate, "CERTIFICATE") +
-                           BlocksOfKind(material.identity.key, "PRIVATE KEY"));
+  return copies_.Replace(material.authorities.pem, material.identity.certificate, material.identity.key);
 }
 
 }  // namespace fila::security

@@ -6,7 +6,7 @@
 #include <mutex>
 
 #include "absl/status/status.h"
-#include "server/security/memory_file.h"
+#include "common/tls/tls_copies.h"
 #include "server/security/tls_material.h"
 #include "server/security/trust.h"
 
@@ -20,8 +20,7 @@ class TlsInUse final : public Trust {
 
   // Another object after each Replace.
   std::shared_ptr<const TlsMaterial> material() const;
-  // gRPC 1.51 can take new certificates only from files, and takes them unchecked. So it watches these copies. On a
-  // system that can't make any, such as one without /proc, these are the original files.
+  // The checked copies. On a system that can't make any, such as one without /proc, these are the original files.
   const TlsFiles& files_for_grpc() const { return files_for_grpc_; }
   // With the current authorities. There must be some.
   absl::StatusOr<CertificateNames> Verify(const CertificateText& text, Role role) const override;
@@ -32,8 +31,7 @@ class TlsInUse final : public Trust {
  private:
   absl::Status Copy(const TlsMaterial& material);
 
-  MemoryFile identity_;
-  MemoryFile authorities_;
+  TlsCopies copies_;
   bool has_copies_ = false;
   TlsFiles files_for_grpc_;
   mutable std::mutex mutex_;

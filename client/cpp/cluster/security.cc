@@ -1,9 +1,6 @@
 #include "fila/security.h"
 
 #include <grpcpp/client_context.h>
-#include <grpcpp/security/credentials.h>
-#include <grpcpp/security/tls_certificate_provider.h>
-#include <grpcpp/security/tls_credentials_options.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
@@ -16,9 +13,6 @@
 #include "common/text/escape.h"
 #include "common/text/text_file.h"
 
-// New versions of gRPC deprecate the only way to watch certificate files that version 1.51 has.
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
-
 namespace fila::client {
 namespace {
 
@@ -26,7 +20,6 @@ using std::chrono::steady_clock;
 
 constexpr size_t kFileBytesMax = size_t{4} << 20;
 constexpr size_t kTokenBytesMax = 4096;
-constexpr unsigned kReloadSeconds = 1;
 constexpr std::chrono::seconds kLookInterval{1};
 // How long it can take somebody to replace a certificate and its key, one after the other.
 constexpr std::chrono::seconds kReplacingMax{10};
@@ -75,16 +68,6 @@ auto ParsePem(const std::string& text, Object* (*parse)(BIO*, Object**, pem_pass
   return object;
 }
 
-std::shared_ptr<grpc::ChannelCredentials> MakeCredentials(const SecurityFiles& files) {
-  if (files.tls_ca.empty()) return grpc::InsecureChannelCredentials();
-  grpc::experimental::TlsChannelCredentialsOptions options;
-  options.set_certificate_provider(std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(
-      files.tls_key, files.tls_cert, files.tls_ca, kReloadSeconds));
-  options.watch_root_certs();
-  if (!files.tls_cert.empty()) options.watch_identity_key_cert_pairs();
-  return grpc::experimental::TlsCredentials(options);
-}
-
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<const Security>> Security::Open(const SecurityFiles& files) {
@@ -94,12 +77,6 @@ absl::StatusOr<std::shared_ptr<const Security>> Security::Open(const SecurityFil
   status.Update(security->ReadKeyPair());
   if (!status.ok()) return status;
   return security;
-}
-
-std::shared_ptr<grpc::ChannelCredentials> Security::credentials() const {
-  const std::lock_guard lock(mutex_);
-  if (credentials_ == nullptr) credentials_ = MakeCredentials(files_);
-  return credentials_;
 }
 
 void Security::AddToken(grpc::ClientContext* context) const {

@@ -42,7 +42,7 @@ struct TlsContents {
 };
 
 // Thread-safe.
-class Security {
+class Security : public std::enable_shared_from_this<Security> {
  public:
   // What Reread has found.
   struct Reading {
@@ -57,8 +57,8 @@ class Security {
   // Returns null if none is set.
   static absl::StatusOr<std::shared_ptr<const Security>> FromEnvironment();
 
-  // For a gRPC channel of your own. Its new connections use the files as they are by then. The server's certificate
-  // must be valid for the host in its address.
+  // For a gRPC channel of your own. Its new connections follow a change of the files within two seconds, if the files
+  // are usable. The server's certificate must be valid for the host in its address.
   std::shared_ptr<grpc::ChannelCredentials> credentials() const;
   bool tls() const { return !files_.tls_ca.empty(); }
   // Adds the token to a call, if there is one. Reads the file again at most once a second. While the file can't be
@@ -85,7 +85,8 @@ class Security {
   mutable std::chrono::steady_clock::time_point looked_;
   mutable TlsContents tls_;
   mutable std::optional<std::chrono::steady_clock::time_point> unusable_since_;  // the certificate and key
-  mutable std::shared_ptr<grpc::ChannelCredentials> credentials_;  // made on demand, because it starts a thread
+  mutable std::once_flag credentials_made_;  // on demand, because they start a thread
+  mutable std::shared_ptr<grpc::ChannelCredentials> credentials_;
 };
 
 }  // namespace fila::client

@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "server/queue/machine/task_machine.h"
+#include "server/queue/rows/map_table.h"
 #include "server/queue/rows/meter.h"
 #include "server/queue/views/views.h"
 #include "tests/unit/server/queue/machine_helper.h"

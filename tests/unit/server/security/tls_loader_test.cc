@@ -160,6 +160,14 @@ TEST_F(TlsLoaderTest, ACertificateOnlyForClientsCanComeFromAnyCa) {
   EXPECT_EQ(loader_->clients()->material()->identity.certificate, next.certificate);
 }
 
+// gRPC's thread goes on reading them, and ends the process if it finds an empty file there.
+TEST_F(TlsLoaderTest, TheCopiesOutliveTheLoader) {
+  const TlsFiles copies = loader_->peers()->files_for_grpc();
+  loader_.reset();
+  EXPECT_THAT(ReadSmallFile(copies.key, kPemFileBytesMax).value_or(""), HasSubstr(first_.key));
+  EXPECT_EQ(ReadSmallFile(copies.authorities, kPemFileBytesMax).value_or(""), ours_.pem());
+}
+
 TEST(ReloadReport, ReportsOnlyAFailureThatLasts) {
   ReloadReport report;
   for (const char* problem : {"bad", "bad", "", "bad", "bad"}) {

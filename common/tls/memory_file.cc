@@ -1,4 +1,4 @@
-#include "server/security/memory_file.h"
+#include "common/tls/memory_file.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -11,16 +11,12 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 
-namespace fila::security {
+namespace fila {
 namespace {
 
 std::string PathOfDescriptor(int descriptor) { return absl::StrCat("/proc/self/fd/", descriptor); }
 
 }  // namespace
-
-MemoryFile::~MemoryFile() {
-  if (descriptor_ >= 0) close(descriptor_);
-}
 
 absl::Status MemoryFile::Replace(absl::string_view text) {
   const int fresh = memfd_create("fila-tls", MFD_CLOEXEC);
@@ -42,6 +38,6 @@ absl::Status MemoryFile::Replace(absl::string_view text) {
   return absl::OkStatus();
 }
 
-std::string MemoryFile::path() const { return PathOfDescriptor(descriptor_); }
+std::string MemoryFile::path() const { return descriptor_ < 0 ? "" : PathOfDescriptor(descriptor_); }
 
-}  // namespace fila::security
+}  // namespace fila

@@ -1,0 +1,75 @@
+// Security::credentials, for a channel that the user opens.
+#include <grpcpp/create_channel.h>
+#include <grpcpp/generic/async_generic_service.h>
+#include <grpcpp/security/server_credentials.h>
+#include <grpcpp/server_builder.h>
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <filesystem>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "fila/security.h"
+#include "tests/support/certificates.h"
+
+namespace fila::client {
+namespace {
+
+// A server that requires a certificate of `ours_`, and a client whose files all come from `other_`.
+class OwnChannel : public ::testing::Test {
+ protected:
+  OwnChannel() {
+    const test::KeyPair pair = ours_.IssueNode(1);
+    grpc::SslServerCredentialsOptions options(GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
+    options.pem_root_certs = ours_.pem();
+    options.pem_key_cert_pairs.push_back({pair.key, pair.certificate});
+    server_ = grpc::ServerBuilder()
+                  .AddListeningPort("127.0.0.1:0", grpc::SslServerCredentials(options), &port_)
+                  .RegisterCallbackGenericService(&service_)
+                  .BuildAndStart();
+    std::filesystem::create_directories(directory_);
+    test::WriteFile(files_.tls_ca, other_.pem());
+    test::WriteKeyPair(directory_ + "/client", other_.Issue({}));
+  }
+  ~OwnChannel() override { std::filesystem::remove_all(directory_); }
+
+  // The Security ends before the channel does.
+  std::shared_ptr<grpc::Channel> Open() const {
+    auto channel =
+        grpc::CreateChannel(absl::StrCat("127.0.0.1:", port_), Security::Open(files_).value()->credentials());
+    channel->GetState(/*try_to_connect=*/true);
+    return channel;
+  }
+  static bool Connects(grpc::Channel& channel) {
+    return channel.WaitForConnected(std::chrono::system_clock::now() + std::chrono::minutes(1));
+  }
+
+  const std::string directory_ = absl::StrCat("/tmp/fila_own_channel_", getpid());
+  const SecurityFiles files_{directory_ + "/ca.pem", directory_ + "/client.pem", directory_ + "/client.key"};
+  test::CertificateAuthority ours_{"ours"};
+  test::CertificateAuthority other_{"other"};
+  grpc::CallbackGenericService service_;
+  int port_ = 0;
+  std::unique_ptr<grpc::Server> server_;
+};
+
+TEST_F(OwnChannel, FollowsItsFiles) {
+  const auto channel = Open();
+  test::WriteKeyPair(directory_ + "/client", ours_.Issue({}));
+  test::WriteFile(files_.tls_ca, ours_.pem());
+  EXPECT_TRUE(Connects(*channel));
+}
+
+// A shell empties the file before the command that is to fill it has started.
+TEST_F(OwnChannel, KeepsItsKeyWhileTheFileIsEmpty) {
+  test::WriteKeyPair(directory_ + "/client", ours_.Issue({}));
+  const auto channel = Open();
+  test::WriteFile(files_.tls_key, "");
+  test::WriteFile(files_.tls_ca, ours_.pem());  // so a connection shows that the files were read again
+  EXPECT_TRUE(Connects(*channel));
+}
+
+}  // namespace
+}  // namespace fila::client
