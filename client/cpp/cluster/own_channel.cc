@@ -23,43 +23,52 @@ namespace {
 
 constexpr unsigned kReloadSeconds = 1;
 
-// Keeps the copies of one set of files up to date. A channel can outlive its Security and its credentials, so this and
-// its thread stay until the process ends. Thread-safe.
-class Mirror {
+// Keeps the copies of all files up to date, on one thread. A channel can outlive its Security and its credentials, so
+// the copies of each set of paths stay until the process ends. Thread-safe.
+class Mirrors {
  public:
-  static Mirror& Of(const SecurityFiles& files, std::shared_ptr<const Security> reader) {
-    static auto* const mutex = new std::mutex;
-    static auto* const mirrors = new std::map<std::array<std::string, 3>, Mirror>;
-    const std::lock_guard lock(*mutex);
-    return mirrors->try_emplace({files.tls_ca, files.tls_cert, files.tls_key}, std::move(reader)).first->second;
+  static Mirrors& OfProcess() {
+    static auto* const mirrors = new Mirrors;
+    return *mirrors;
   }
 
-  explicit Mirror(std::shared_ptr<const Security> reader) : reader_(std::move(reader)) {
+  // Returns the paths of the copies. Keeps `reader` if `files` are new.
+  absl::StatusOr<SecurityFiles> Add(const SecurityFiles& files, std::unique_ptr<const Security> reader) {
+    const std::lock_guard lock(mutex_);
+    Mirror& mirror = mirrors_[{files.tls_ca, files.tls_cert, files.tls_key}];
+    if (mirror.reader == nullptr) mirror.reader = std::move(reader);
+    if (absl::Status status = Update(mirror); !status.ok()) return status;
+    const std::string identity = mirror.copies.identity_path();
+    return SecurityFiles{.tls_ca = mirror.copies.authorities_path(), .tls_cert = identity, .tls_key = identity};
+  }
+
+ private:
+  struct Mirror {
+    std::unique_ptr<const Security> reader;
+    TlsCopies copies;
+    TlsContents copied;
+  };
+
+  Mirrors() {
     std::thread([this] {
       for (;;) {
         std::this_thread::sleep_for(std::chrono::seconds(kReloadSeconds));
-        Update().IgnoreError();
+        const std::lock_guard lock(mutex_);
+        for (auto& [paths, mirror] : mirrors_) Update(mirror).IgnoreError();
       }
     }).detach();
   }
 
-  // Returns the paths of the copies.
-  absl::StatusOr<SecurityFiles> Update() {
-    const std::lock_guard lock(mutex_);
-    TlsContents tls = reader_->Reread().tls;
-    if (tls != copied_) {
-      if (absl::Status status = copies_.Replace(tls.authorities, tls.certificate, tls.key); !status.ok()) return status;
-      copied_ = std::move(tls);
-    }
-    const std::string identity = copies_.identity_path();
-    return SecurityFiles{.tls_ca = copies_.authorities_path(), .tls_cert = identity, .tls_key = identity};
+  static absl::Status Update(Mirror& mirror) {
+    TlsContents tls = mirror.reader->Reread().tls;
+    if (tls == mirror.copied) return absl::OkStatus();
+    absl::Status status = mirror.copies.Replace(tls.authorities, tls.certificate, tls.key);
+    if (status.ok()) mirror.copied = std::move(tls);
+    return status;
   }
 
- private:
-  const std::shared_ptr<const Security> reader_;
-  std::mutex mutex_;  // guards the rest
-  TlsCopies copies_;
-  TlsContents copied_;
+  std::mutex mutex_;
+  std::map<std::array<std::string, 3>, Mirror> mirrors_;  // by the three paths; guarded by mutex_
 };
 
 std::shared_ptr<grpc::ChannelCredentials> Watching(const SecurityFiles& files) {
@@ -75,10 +84,13 @@ std::shared_ptr<grpc::ChannelCredentials> Watching(const SecurityFiles& files) {
 
 std::shared_ptr<grpc::ChannelCredentials> Security::credentials() const {
   if (!tls()) return grpc::InsecureChannelCredentials();
-  std::call_once(credentials_made_, [this] {
-    // A system without /proc can't make copies.
-    credentials_ = Watching(Mirror::Of(files_, shared_from_this()).Update().value_or(files_));
-  });
+  const std::lock_guard lock(mutex_);
+  if (credentials_ != nullptr) return credentials_;
+  const SecurityFiles files{.tls_ca = files_.tls_ca, .tls_cert = files_.tls_cert, .tls_key = files_.tls_key};
+  std::unique_ptr<Security> reader(new Security(files));
+  reader->tls_ = tls_;  // the files may be unusable right now
+  // A system without /proc can't make copies.
+  credentials_ = Watching(Mirrors::OfProcess().Add(files, std::move(reader)).value_or(files));
   return credentials_;
 }
 

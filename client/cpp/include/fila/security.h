@@ -42,7 +42,7 @@ struct TlsContents {
 };
 
 // Thread-safe.
-class Security : public std::enable_shared_from_this<Security> {
+class Security {
  public:
   // What Reread has found.
   struct Reading {
@@ -58,7 +58,8 @@ class Security : public std::enable_shared_from_this<Security> {
   static absl::StatusOr<std::shared_ptr<const Security>> FromEnvironment();
 
   // For a gRPC channel of your own. Its new connections follow a change of the files within two seconds, if the files
-  // are usable. The server's certificate must be valid for the host in its address.
+  // are usable. The server's certificate must be valid for the host in its address. Each set of paths takes two
+  // file descriptors until the process ends.
   std::shared_ptr<grpc::ChannelCredentials> credentials() const;
   bool tls() const { return !files_.tls_ca.empty(); }
   // Adds the token to a call, if there is one. Reads the file again at most once a second. While the file can't be
@@ -85,8 +86,7 @@ class Security : public std::enable_shared_from_this<Security> {
   mutable std::chrono::steady_clock::time_point looked_;
   mutable TlsContents tls_;
   mutable std::optional<std::chrono::steady_clock::time_point> unusable_since_;  // the certificate and key
-  mutable std::once_flag credentials_made_;  // on demand, because they start a thread
-  mutable std::shared_ptr<grpc::ChannelCredentials> credentials_;
+  mutable std::shared_ptr<grpc::ChannelCredentials> credentials_;  // made on demand, because it starts a thread
 };
 
 }  // namespace fila::client

@@ -71,5 +71,11 @@ TEST_F(OwnChannel, KeepsItsKeyWhileTheFileIsEmpty) {
   EXPECT_TRUE(Connects(*channel));
 }
 
+// They have a thread of their own.
+TEST_F(OwnChannel, CredentialsEndWithTheirLastOwner) {
+  const std::weak_ptr<grpc::ChannelCredentials> credentials = Security::Open(files_).value()->credentials();
+  EXPECT_TRUE(credentials.expired());
+}
+
 }  // namespace
 }  // namespace fila::client
