@@ -222,14 +222,14 @@ class Task(_Body):
     def lease_lost(self) -> bool:
         """Another worker may have the task now, because it has timed out, an operator cancelled it, or no node could be
         reached for too long. A long handler should stop. Once it has seen True here, what it returns does not count.
-        A copy, as in a process pool, sees only the time limit."""
+        A copy, as from dataclasses.replace or in a process pool, sees only the time limit."""
         has_ended = _clock.now() >= self.leased_until and not self._is_copy()
         self._warned = self._warned or has_ended or self.timed_out
         return self._warned
 
     def _is_copy(self) -> bool:
-        """A task without a token was made by a test."""
-        return bool(self.lease_token) and getattr(self, "_process", None) != os.getpid()
+        """A task without a token or an enqueue time was made by a test."""
+        return bool(self.lease_token and self.enqueued_at) and getattr(self, "_process", None) != os.getpid()
 
     @property
     def timed_out(self) -> bool:
