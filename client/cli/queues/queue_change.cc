@@ -122,7 +122,7 @@ void DeclareQueueChanges(Command queue) {
   const Command update = add("update", "change settings of a queue; others stay", RunQueueUpdate);
   DeclareQueueSettings(update, to.asked);
   update.Flag("--existing", to.existing,
-              "apply --ttl and --dead-retention to the tasks in the queue too, counted from when each was added or "
+              "apply --ttl and --dead-retention to the tasks in the queue too, counted from when each was first due or "
               "died; they can expire at once");
   update.Check([update, &to](const Console&) {
     if (to.existing && !to.asked.has_default_ttl() && !to.asked.has_dead_letter_retention()) {

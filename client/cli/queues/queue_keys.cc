@@ -83,7 +83,7 @@ constexpr SettingKey kQueueKeys[] = {
     {.name = "ttl",
      .field = "default_ttl",
      .type = KeyType::kDuration,
-     .help = "don't deliver tasks later than this after they were added; 0: no limit",
+     .help = "don't deliver tasks later than this after they were first due; 0: no limit",
      .line = {.number = 6, .label = "ttl", .zero = "none"}},
     {.name = "expired",
      .field = "expired_tasks",

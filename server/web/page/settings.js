@@ -139,8 +139,8 @@ export function changeSettings(queue, settings) {
   return ask({
     title: `Settings of ${queue}`,
     text: "They apply from now on, also to waiting tasks. Delays and attempts that have begun go on. Tasks and dead " +
-        "letters keep their expiry, unless you change the last field: the new one counts from when each was added or " +
-        "died, so they can expire at once. A shorter or smaller history drops the tasks that no longer fit.",
+        "letters keep their expiry, unless you change the last field: the new one counts from when each was first due " +
+        "or died, so they can expire at once. A shorter or smaller history drops the tasks that no longer fit.",
     verb: "Save",
     fields: [...SETTINGS, EXISTING].map((setting) => field(setting, settings)),
     commands: (elements) => {
