@@ -543,10 +543,10 @@ class Tasks(unittest.TestCase):
         with mock.patch("os.getpid", return_value=-1):  # as in a forked child
             self.assertFalse(task.lease_lost)
         self.assertTrue(task.lease_lost)
+        self.assertTrue(pickle.loads(pickle.dumps(fila.Task("mail", "7", b"x", time_limit_at=0.0))).lease_lost)
 
     def test_that_a_test_has_made_keep_their_deadline(self):
         self.assertTrue(fila.Task("mail", "7", b"x", lease_token=9, leased_until=0.0).lease_lost)
-        self.assertTrue(pickle.loads(pickle.dumps(fila.Task("mail", "7", b"x", time_limit_at=0.0))).lease_lost)
 
     def test_can_be_pickled(self):
         task = pickle.loads(pickle.dumps(fila.Task("mail", "7", b"x", attempt=2)))
