@@ -22,6 +22,7 @@ struct Feature {
 inline constexpr uint32_t kFeatureLevel = 6;
 
 inline constexpr Feature kWebhookIds = {.level = 6, .name = "Webhook ids", .since = "0.7.0", .apply_version = 10};
+inline constexpr Feature kNoRetry = {.level = 6, .name = "Leases with no_retry", .since = "0.7.0", .apply_version = 10};
 inline constexpr Feature kReusedIds = {
     .level = 6, .name = "New tasks with the ids of cancelled or dead ones", .since = "0.7.0", .apply_version = 10};
 

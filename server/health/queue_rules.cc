@@ -109,8 +109,8 @@ std::optional<Finding> JudgeRefusals(const QueueFacts& queue) {
   }
   const Trend& intake = queue.activity.intake;
   const absl::Duration since = queue.now - intake.bad_at();
-  const bool full = IsNearLimit(OpenTasks(stats) + stats.dead, stats.settings.max_tasks()) ||
-                    IsNearLimit(stats.bytes, stats.settings.max_bytes());
+  const bool full =
+      IsNearLimit(OpenTasks(stats), stats.settings.max_tasks()) || IsNearLimit(stats.bytes, stats.settings.max_bytes());
   if (since >= (full ? kNewsSpan : kRefusalShownMin)) return std::nullopt;
   if (!intake.IsBad(queue.now) && !(full && intake.HasStopped(queue.now))) return std::nullopt;
   // While workers make room, the limit may just slow down producers, as it is meant to.

@@ -175,7 +175,7 @@ void FillAttempt(const storage::v1::AttemptDetails& details, v1::Attempt* attemp
 }
 
 std::string ReasonOf(const storage::v1::AttemptDetails& attempt) {
-  if (attempt.end() == storage::v1::ATTEMPT_END_EXPIRED) return "lease expired";
+  if (attempt.end() == storage::v1::ATTEMPT_END_EXPIRED && attempt.reason().empty()) return "lease expired";
   return attempt.end() == storage::v1::ATTEMPT_END_TOO_LATE ? kTooLateReason : attempt.reason();
 }
 

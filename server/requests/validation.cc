@@ -164,6 +164,8 @@ Refusal FillUpdate(const v1::NackRequest& request, const ApiSettings& settings, 
 Refusal FillUpdate(const v1::ExtendLeaseRequest& request, const ApiSettings& settings, BadLeases bad,
                    storage::v1::Command* made) {
   if (Refusal refusal = CopyLeaseUpdate(request, settings, bad, made->mutable_extend())) return refusal;
+  if (Refusal refusal = request.no_retry() ? Require(kNoRetry, settings) : std::nullopt) return refusal;
+  made->mutable_extend()->set_no_retry(request.no_retry());
   made->mutable_extend()->set_call(static_cast<uint32_t>(RandomNumber()));
   return SetLeaseDuration(request, settings, made->mutable_extend());
 }

@@ -15,6 +15,8 @@ constexpr Micros kAnswerSlack = 30 * kMillisecond;
 constexpr Ticket kNacksPerReject = 8;
 // One in so many extensions reports no progress.
 constexpr Ticket kExtensionsPerSilence = 3;
+// One in so many extensions forbids a retry.
+constexpr Ticket kExtensionsPerNoRetry = 4;
 // One in so many updates of leases has a checkpoint.
 constexpr Ticket kUpdatesPerCheckpoint = 5;
 // One in so many single tasks counts as a run of a schedule.
@@ -114,6 +116,7 @@ std::string SerializedUpdate(const Call& call, const Wish& wish) {
         command.mutable_extend()->mutable_leases(0)->mutable_progress()->set_done(call.marker);
       }
       command.mutable_extend()->set_lease_duration_us(wish.lease);
+      command.mutable_extend()->set_no_retry(call.marker % kExtensionsPerNoRetry == 0);
       command.mutable_extend()->set_call(static_cast<uint32_t>(call.marker));
   }
   return command.SerializeAsString();

@@ -261,6 +261,7 @@ void QueueOracle::SetState(Task* task, Task::State state) {
   if (task->state == Task::State::kLeased && !task->replace_key.empty())
     freed_keys_.emplace(task->queue, task->replace_key);
   if (state == Task::State::kLeased || state == Task::State::kEnded) task->takes_late_ack = false;
+  if (state != Task::State::kDead) task->no_retry = false;
   if (state == Task::State::kDead || state == Task::State::kEnded) {
     Leave(&task->member, &Set::failed);
     if (state == Task::State::kEnded || apply_version_ < queue::kApplyVersionOfOutrunDead) task->outran_from = 0;
@@ -630,7 +631,7 @@ QueueOracle::Task* QueueOracle::FindAcked(const std::string& queue, const storag
   Task& task = found->second;
   const int64_t now_us = now_.cluster_time_us;
   const int64_t limit_us = task.time_limit_us != 0 ? task.time_limit_us : queues_.at(queue).time_limit_us;
-  const bool past_limit = limit_us != 0 && task.leased_us + limit_us <= now_us;
+  const bool past_limit = limit_us != 0 && !task.no_retry && task.leased_us + limit_us <= now_us;
   if (!task.takes_late_ack) {
     const bool spared =
         std::max(task.deadline_us, lease_floor_us_) <= now_us && apply_version_ >= queue::kApplyVersionOfSparedLeases;
@@ -710,6 +711,8 @@ void QueueOracle::OnNack(const storage::v1::NackCommand& command, const storage:
     task.nacked.insert(task.token);
     task.takes_late_ack = apply_version_ >= queue::kApplyVersionOfLateAcks;
     task.snoozed = command.snooze();
+    task.expired = false;
+    task.no_retry &= command.reject();
     KeepCheckpoint(command.leases(i), &task);
     if (command.snooze() && apply_version_ >= queue::kApplyVersionOfSnoozes) {
       Snooze(command, &task);
@@ -724,12 +727,15 @@ void QueueOracle::OnNack(const storage::v1::NackCommand& command, const storage:
 
 void QueueOracle::OnExtend(const storage::v1::ExtendCommand& command, const storage::v1::LeaseUpdateOutcome& outcome) {
   const Ticket marker = MarkerIn(command);
+  const bool no_retry = command.no_retry() && apply_version_ >= queue::kApplyVersionOfNoRetry;
   for (int i = 0; i < command.leases_size(); ++i) {
+    if (no_retry) StopRetry(command.queue(), command.leases(i));
     if (!CheckUpdate(Update::kExtend, command.queue(), command.leases(i), outcome, i)) continue;
     Task& task = tasks_[KeyOf(command.queue(), command.leases(i).task_id())];
     if (std::find(task.extended.begin(), task.extended.end(), marker) == task.extended.end()) {
       SetDeadline(&task, command.lease_duration_us(), outcome.updates(i).deadline_us());
       queue::KeepNewest(marker, queue::kExtensionsKeptMax, &task.extended);
+      task.no_retry |= no_retry;
       KeepCheckpoint(command.leases(i), &task);
       if (command.leases(i).has_progress() && apply_version_ >= queue::kApplyVersionOfProgress) {
         task.progress = ShortText(command.leases(i).progress());

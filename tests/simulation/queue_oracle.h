@@ -161,7 +161,9 @@ class QueueOracle {
     bool displaced = false;       // replaced by a task that was brought back
     bool held = false;            // until `ready_from_us`, or until the lease of another task with its key ends
     bool takes_late_ack = false;  // its newest lease has expired or was nacked
-    bool snoozed = false;         // that nack was a snooze
+    bool expired = false;         // it has expired
+    bool no_retry = false;        // the task dies if that lease expires, and its ack counts beyond the time limit
+    bool snoozed = false;         // the nack was a snooze
     uint32_t request = 0;         // of `call`
     Ticket call = 0;              // that added it
     int position = 0;             // in that call
@@ -236,6 +238,7 @@ class QueueOracle {
   struct Growth {
     uint64_t tasks = 0;  // 0: max_tasks does not apply
     int64_t bytes = 0;
+    bool is_redrive = false;  // max_bytes does not apply
   };
   struct Outcome {
     LogIndex index = 0;
@@ -423,6 +426,8 @@ class QueueOracle {
   void EndAttempt(Task* task, int64_t ready_from_us, bool dies);
   // The same at the lease's deadline.
   void EndInSilence(Task* task);
+  // For an extension with no_retry that comes after the lease has ended.
+  void StopRetry(const std::string& queue, const storage::v1::Lease& lease);
   // `reported_us` is the deadline in the command's result.
   void SetDeadline(Task* task, int64_t duration_us, int64_t reported_us);
   // Checks the other tasks of a worker that has just got this one.

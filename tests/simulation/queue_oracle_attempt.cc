@@ -30,14 +30,22 @@ void QueueOracle::EndInSilence(Task* task) {
       !task->suspect && queue.max_attempts > 1 && (queue.leased > 1 || queue.silence_us > task->leased_us);
   queue.silence_us = now_.cluster_time_us;
   task->timed_out = task->at_time_limit;
-  task->takes_late_ack = !task->timed_out && apply_version_ >= queue::kApplyVersionOfLateAcks;
+  task->takes_late_ack = (!task->timed_out || task->no_retry) && apply_version_ >= queue::kApplyVersionOfLateAcks;
+  task->expired = true;
   task->snoozed = false;
   task->suspect = !task->timed_out || IsLast(*task, task->attempt + 1);
   int64_t ready_from_us = 0;
   if (task->timed_out && apply_version_ >= queue::kApplyVersionOfTimeoutDelays) {
     ready_from_us = now_.cluster_time_us + BackoffOf(*task);
   }
-  EndAttempt(task, ready_from_us, IsLast(*task, task->attempt) && !may_be_innocent);
+  EndAttempt(task, ready_from_us, task->no_retry || (IsLast(*task, task->attempt) && !may_be_innocent));
+}
+
+void QueueOracle::StopRetry(const std::string& queue, const storage::v1::Lease& lease) {
+  Task* task = FindAcked(queue, lease);
+  if (task == nullptr || task->state != Task::State::kReady || !task->expired) return;
+  task->no_retry = true;
+  EndAttempt(task, 0, /*dies=*/true);
 }
 
 void QueueOracle::SetDeadline(Task* task, int64_t duration_us, int64_t reported_us) {

@@ -50,10 +50,10 @@ bool QueueOracle::IsFull(const std::string& queue, Growth growth) const {
   const auto found = queues_.find(queue);
   if (found == queues_.end()) return false;
   const storage::v1::QueueSettings& limits = found->second.limits;
-  if (limits.max_tasks() != 0 && growth.tasks != 0 && found->second.tasks() + growth.tasks > limits.max_tasks()) {
-    return true;
-  }
-  if (limits.max_bytes() == 0) return false;
+  uint64_t tasks = found->second.tasks() + growth.tasks;
+  if (apply_version_ >= queue::kApplyVersionOfUncountedDead) tasks -= found->second.dead.size();
+  if (limits.max_tasks() != 0 && growth.tasks != 0 && tasks > limits.max_tasks()) return true;
+  if (limits.max_bytes() == 0 || growth.is_redrive) return false;
   int64_t bytes = growth.bytes;
   for (const auto& [id, task] : tasks_) {
     if (task.queue == queue && task.state != Task::State::kEnded) bytes += static_cast<int64_t>(task.bytes);

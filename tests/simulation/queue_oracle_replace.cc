@@ -181,7 +181,11 @@ bool QueueOracle::LacksRoom(const storage::v1::EnqueueCommand& command, int from
   for (int i = from; i < to; ++i) {
     const storage::v1::TaskToAdd& added = command.tasks(i);
     const IdUse::Kind use = UseOf(command.queue(), added, command.call()).kind;
-    if ((use != IdUse::Kind::kNew && use != IdUse::Kind::kReuse) || !ids.insert(added.task_id()).second) continue;
+    if (use >= IdUse::Kind::kTaken || !ids.insert(added.task_id()).second) continue;
+    if (use == IdUse::Kind::kRedrive) {
+      if (IsFull(command.queue(), {.tasks = ++growth.tasks, .is_redrive = true})) return true;
+      continue;
+    }
     const std::string key = ReplaceKeyOf(added);
     const Task* old = FindReplaceable(command.queue(), key);
     if (old != nullptr && old->state != Task::State::kDead) newest.emplace(key, old->bytes);

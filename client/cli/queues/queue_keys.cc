@@ -120,7 +120,7 @@ constexpr SettingKey kQueueKeys[] = {
     {.name = "max_tasks",
      .field = "max_tasks",
      .type = KeyType::kCount,
-     .help = "refuse new tasks while the queue has this many; 0: no limit",
+     .help = "refuse new tasks while the queue has this many, dead letters aside; 0: no limit",
      .line = {.number = 10, .label = "max tasks"}},
     {.name = "max_bytes",
      .field = "max_bytes",

@@ -42,7 +42,7 @@ void NoteSize(Console& console, const v1::QueueSettings& asked, const v1::GetQue
     Note(console, option, " removes nothing: the queue has ", NumberOf(size, noun),
          ", and refuses new tasks until enough have ended; to remove some, see fila task cancel --help");
   };
-  note("--max-tasks", asked.max_tasks(), UnfinishedIn(stats) + stats.dead(), "task");
+  note("--max-tasks", asked.max_tasks(), UnfinishedIn(stats), "task");
   note("--max-bytes", asked.max_bytes(), stats.bytes(), "byte");
 }
 

@@ -264,7 +264,7 @@ std::vector<std::vector<std::string>> WaitRows(const google::protobuf::RepeatedP
 std::string HowItEnded(const v1::Attempt& attempt) {
   switch (attempt.end()) {
     case v1::ATTEMPT_END_EXPIRED:
-      return "lease expired";
+      return attempt.reason();
     case v1::ATTEMPT_END_TIMED_OUT:
       return "timed out";
     case v1::ATTEMPT_END_TOO_LATE:

@@ -413,10 +413,10 @@ type QueueSettings struct {
 	OrderedGroups *bool `protobuf:"varint,7,opt,name=ordered_groups,json=orderedGroups,proto3,oneof" json:"ordered_groups,omitempty"`
 	// Dead letters are dropped after this time: 1s to 366 days. 0: never. Applies to tasks that die after the change.
 	DeadLetterRetention *durationpb.Duration `protobuf:"bytes,8,opt,name=dead_letter_retention,json=deadLetterRetention,proto3" json:"dead_letter_retention,omitempty"`
-	// How many tasks the queue can hold, dead letters included. If it is full, new tasks get RESOURCE_EXHAUSTED
-	// (QUEUE_FULL) until tasks have ended. 0: no limit.
+	// How many tasks the queue can hold, not counting dead letters. If it is full, new tasks get RESOURCE_EXHAUSTED
+	// (QUEUE_FULL) until tasks have ended. RedriveTasks within the queue can exceed it. 0: no limit.
 	MaxTasks *uint64 `protobuf:"varint,10,opt,name=max_tasks,json=maxTasks,proto3,oneof" json:"max_tasks,omitempty"`
-	// The same for the bytes of their payloads and headers.
+	// The same for the bytes of payloads and headers, those of dead letters included.
 	MaxBytes *uint64 `protobuf:"varint,11,opt,name=max_bytes,json=maxBytes,proto3,oneof" json:"max_bytes,omitempty"`
 	// How many of its tasks workers can have at a time, all workers together. 0: no limit.
 	MaxLeased *uint32 `protobuf:"varint,12,opt,name=max_leased,json=maxLeased,proto3,oneof" json:"max_leased,omitempty"`

@@ -2458,7 +2458,11 @@ type ExtendLeaseRequest struct {
 	// Optional: as in the Dequeue. It shows that a worker is alive while it is too busy to ask for tasks.
 	WorkerId string `protobuf:"bytes,4,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	// Optional: the worker's host and library, for ListWorkers.
-	WorkerInfo    *WorkerInfo `protobuf:"bytes,5,opt,name=worker_info,json=workerInfo,proto3" json:"worker_info,omitempty"`
+	WorkerInfo *WorkerInfo `protobuf:"bytes,5,opt,name=worker_info,json=workerInfo,proto3" json:"worker_info,omitempty"`
+	// These tasks have begun, and must not run twice. If their leases expire or reach the time limit, they become dead
+	// letters, and an Ack still counts after that. One call is enough for a lease. If it has already expired, and the task
+	// was not delivered again, the task becomes a dead letter now. A Nack or a release still returns the task.
+	NoRetry       bool `protobuf:"varint,6,opt,name=no_retry,json=noRetry,proto3" json:"no_retry,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2526,6 +2530,13 @@ func (x *ExtendLeaseRequest) GetWorkerInfo() *WorkerInfo {
 		return x.WorkerInfo
 	}
 	return nil
+}
+
+func (x *ExtendLeaseRequest) GetNoRetry() bool {
+	if x != nil {
+		return x.NoRetry
+	}
+	return false
 }
 
 // The outcome for one lease.
@@ -3487,14 +3498,15 @@ const file_fila_v1_queue_proto_rawDesc = "" +
 	"\x06status\x18\x02 \x01(\x0e2\x12.fila.v1.AckStatusR\x06status\x12\x12\n" +
 	"\x04dead\x18\x03 \x01(\bR\x04dead\"=\n" +
 	"\fNackResponse\x12-\n" +
-	"\aresults\x18\x01 \x03(\v2\x13.fila.v1.NackResultR\aresults\"\xea\x01\n" +
+	"\aresults\x18\x01 \x03(\v2\x13.fila.v1.NackResultR\aresults\"\x85\x02\n" +
 	"\x12ExtendLeaseRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12)\n" +
 	"\x06leases\x18\x02 \x03(\v2\x11.fila.v1.LeaseRefR\x06leases\x12@\n" +
 	"\x0elease_duration\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\rleaseDuration\x12\x1b\n" +
 	"\tworker_id\x18\x04 \x01(\tR\bworkerId\x124\n" +
 	"\vworker_info\x18\x05 \x01(\v2\x13.fila.v1.WorkerInfoR\n" +
-	"workerInfo\"\xe0\x01\n" +
+	"workerInfo\x12\x19\n" +
+	"\bno_retry\x18\x06 \x01(\bR\anoRetry\"\xe0\x01\n" +
 	"\x11ExtendLeaseResult\x12\x17\n" +
 	"\atask_id\x18\x01 \x01(\tR\x06taskId\x12*\n" +
 	"\x06status\x18\x02 \x01(\x0e2\x12.fila.v1.AckStatusR\x06status\x12A\n" +

@@ -95,7 +95,7 @@ type QueueServiceClient interface {
 	Consume(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConsumeRequest, ConsumeResponse], error)
 	// Finishes tasks that are done. Returns one status per lease, in order. An ack also counts after its lease has expired
 	// or was nacked, even for a dead letter, until the task is leased again, redriven or cancelled. It does not count
-	// after a time limit or a release.
+	// after a release, or after a time limit without ExtendLeaseRequest.no_retry.
 	Ack(ctx context.Context, in *AckRequest, opts ...grpc.CallOption) (*AckResponse, error)
 	// Finishes a task and adds the next ones, in any queues: all of it, or nothing. So a pipeline neither loses nor
 	// repeats a step. If a follow-up task is refused, the call fails, and the task stays leased. After INVALID_ARGUMENT,
@@ -303,7 +303,7 @@ type QueueServiceServer interface {
 	Consume(grpc.BidiStreamingServer[ConsumeRequest, ConsumeResponse]) error
 	// Finishes tasks that are done. Returns one status per lease, in order. An ack also counts after its lease has expired
 	// or was nacked, even for a dead letter, until the task is leased again, redriven or cancelled. It does not count
-	// after a time limit or a release.
+	// after a release, or after a time limit without ExtendLeaseRequest.no_retry.
 	Ack(context.Context, *AckRequest) (*AckResponse, error)
 	// Finishes a task and adds the next ones, in any queues: all of it, or nothing. So a pipeline neither loses nor
 	// repeats a step. If a follow-up task is refused, the call fails, and the task stays leased. After INVALID_ARGUMENT,

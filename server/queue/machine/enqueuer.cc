@@ -57,9 +57,6 @@ void AddWarning(EnqueueOutcome* outcome, uint32_t position, storage::v1::Warning
   warning->set_kind(kind);
 }
 
-// A redrive needs no place and no room, because a dead letter has both.
-const Enqueuer::Load kNoLoad = {.needs_place = false, .needs_room = false};
-
 // An older build adds the task whatever its set is, so its version's rules must too. Nodes refuse such a task unless
 // they have not heard from the older member.
 bool WantsSet(const TaskToAddView& task, uint32_t apply_version) {
@@ -121,8 +118,8 @@ bool Enqueuer::RefuseAll(CachedQueue* queue, const EnqueueView& command, Load* l
     } else if (queue != nullptr) {
       const uint64_t bytes = BytesOf(command, task);
       const int64_t bytes_before = load->bytes;
-      if (use.adds_task()) AddLoad(*queue, task, bytes, load);
-      if (const auto why = WhyRefused(queue, command, task, use.adds_task() ? *load : kNoLoad)) {
+      AddLoad(*queue, task, use, bytes, load);
+      if (const auto why = WhyRefused(queue, command, task, *load)) {
         refused[i] = *why;
         full = full || *why == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL;
         // Otherwise all later tasks would count as refused too, and an almost empty queue would be reported as full.
@@ -209,8 +206,8 @@ void Enqueuer::AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t 
   }
   const uint64_t bytes = BytesOf(command, task);
   Load load;
-  if (use.adds_task()) AddLoad(*queue, task, bytes, &load);
-  if (const auto why = WhyRefused(queue, command, task, use.adds_task() ? load : kNoLoad))
+  AddLoad(*queue, task, use, bytes, &load);
+  if (const auto why = WhyRefused(queue, command, task, load))
     return AddRefusal(queue, command, position, *why, outcome);
   if (use.kind != IdUse::Kind::kNew) ids_.HandOver(queue, task.task_id, first);
   // Removing a purged member has changed its set.
@@ -373,8 +370,15 @@ bool Enqueuer::FindSetToJoin(std::string_view name, uint32_t call, SetState* set
   return takes_members;
 }
 
-void Enqueuer::AddLoad(const CachedQueue& queue, const TaskToAddView& task, uint64_t bytes, Load* load) {
+void Enqueuer::AddLoad(const CachedQueue& queue, const TaskToAddView& task, const IdUse& use, uint64_t bytes,
+                       Load* load) {
   if (queue.settings.max_tasks() == 0 && queue.settings.max_bytes() == 0) return;
+  if (use.kind == IdUse::Kind::kRedrive) {  // the bytes of a dead letter count already
+    load->needs_place = true;
+    load->needs_room = false;
+    ++load->tasks;
+    return;
+  }
   std::optional<uint64_t> freed;
   if (debouncer_.Handles(task)) {
     const auto [earlier, is_first] = load->keyed.try_emplace(task.replace_key);
@@ -389,7 +393,8 @@ void Enqueuer::AddLoad(const CachedQueue& queue, const TaskToAddView& task, uint
 
 bool Enqueuer::IsTooMuch(const CachedQueue& queue, const Load& load) const {
   const storage::v1::QueueSettings& limits = queue.settings;
-  const uint64_t tasks = queue.row.tasks() + static_cast<uint64_t>(load.tasks);
+  const uint64_t uncounted = entry_.version >= kApplyVersionOfUncountedDead ? queue.row.dead : 0;
+  const uint64_t tasks = queue.row.tasks() - uncounted + static_cast<uint64_t>(load.tasks);
   const uint64_t bytes = queue.row.bytes + static_cast<uint64_t>(load.bytes);
   const uint64_t one_more = entry_.Planted(PlantedBug::kQueueOverflows) ? 1 : 0;
   return (load.needs_place && limits.max_tasks() != 0 && tasks > limits.max_tasks() + one_more) ||

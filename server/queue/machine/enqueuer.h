@@ -101,7 +101,7 @@ class Enqueuer {
   // Returns false if the set takes no members, or has refused those of this call before.
   bool FindSetToJoin(std::string_view name, uint32_t call, storage::v1::SetState* set);
   // Adds a new task of this size, less the one that it replaces.
-  void AddLoad(const CachedQueue& queue, const TaskToAddView& task, uint64_t bytes, Load* load);
+  void AddLoad(const CachedQueue& queue, const TaskToAddView& task, const IdUse& use, uint64_t bytes, Load* load);
   // Whether this is too much for the queue.
   bool IsTooMuch(const CachedQueue& queue, const Load& load) const;
   // Why the first part that can't be added whole is refused, with the position of the task in the whole command.

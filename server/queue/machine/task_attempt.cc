@@ -16,7 +16,8 @@ void TaskMachine::EndAttempt(CachedQueue* queue, std::string_view task_id, TaskR
   NoteTime(*queue, TaskPhase::kRan, row->leased_us);
   const bool dies = Blame(queue, how.end, *row) || how.reject;
   states_.Leave(queue, row);
-  row->takes_late_ack = how.end != AttemptEnd::kTimedOut && entry_.version >= kApplyVersionOfLateAcks;
+  row->takes_late_ack =
+      (how.end != AttemptEnd::kTimedOut || row->no_retry) && entry_.version >= kApplyVersionOfLateAcks;
   switch (how.end) {
     case AttemptEnd::kNacked:
       row->last_end = LeaseEnd::kNacked;

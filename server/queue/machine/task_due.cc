@@ -34,6 +34,11 @@ DueRows CollectDue(const Ledger& ledger, RowKind kind, int64_t from_us, int64_t 
   return due;
 }
 
+std::string_view ReasonOfSilence(const TaskRow& row) {
+  if (row.at_time_limit) return "timed out";
+  return row.no_retry ? "its worker was lost while it ran, and it must not run twice" : "";
+}
+
 }  // namespace
 
 void TaskMachine::HandleDue(int64_t leases_until_us) {
@@ -70,8 +75,9 @@ int TaskMachine::ExpireLeases(int rows_max, int64_t until_us) {
     }
     EndAttempt(queue, name.task_id, &row,
                {.end = row.at_time_limit ? AttemptEnd::kTimedOut : AttemptEnd::kExpired,
-                .reason = row.at_time_limit ? "timed out" : "",
-                .delay_us = 0});
+                .reason = ReasonOfSilence(row),
+                .delay_us = 0,
+                .reject = row.no_retry});
     const bool requeued = row.state == TaskState::kReady || row.state == TaskState::kDelayed;
     if (requeued) hints_.requeued.push_back({queue->name, std::string(name.task_id), row.attempt});
   }

@@ -138,6 +138,8 @@ class TaskMachine {
                                  LeaseEnd end) const;
   // Whether it names the task's last lease, which is over, but in a way that lets an ack count.
   bool IsLateAck(const CachedQueue& queue, const TaskRow& row, const storage::v1::Lease& lease) const;
+  // With no_retry: the tasks whose leases have already expired die.
+  void StopRetries(const storage::v1::ExtendCommand& command);
   void ExtendLease(CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row,
                    const storage::v1::ExtendCommand& command);
   // The task is leased. Its worker has lived to say this, so it is no suspect any more, as after a nack.

@@ -73,7 +73,8 @@ bool TaskMachine::AdmitCompletion(CachedQueue* queue, const storage::v1::Complet
 bool TaskMachine::AdmitResult(CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row) {
   if (!entry_.disk_low()) return true;
   const int64_t growth = GrowthOf(*queue, *row, lease, entry_.disk);
-  if (growth > 0 && queue->row.growth >= (entry_.disk_critical() ? kGrowthBytesMax : kLateResultsBytesMax)) {
+  if (growth > 0 && !row->no_retry &&
+      queue->row.growth >= (entry_.disk_critical() ? kGrowthBytesMax : kLateResultsBytesMax)) {
     if (row->state == TaskState::kLeased) Postpone(queue, lease.task_id(), row);
     return false;
   }

@@ -141,7 +141,7 @@ void TaskStates::Lease(CachedQueue* queue, const Candidate& candidate, TaskRow* 
   if (IsOfFirstRelease(entry_.version) || entry_.Planted(PlantedBug::kNackForgottenByNextLease)) row->nacked.clear();
   ++row->attempt;
   row->token = meta_.next_token++;
-  row->takes_late_ack = false;
+  row->takes_late_ack = row->no_retry = false;
   row->leased_us = entry_.now_us;
   keys_.BeginLease(*queue, candidate.task_id, *row);
   leases_.SetDeadline(*queue, LeaseDuration(*queue, command), row);
@@ -157,7 +157,7 @@ void TaskStates::Revive(CachedQueue* queue, std::string_view task_id, TaskRow* r
   Leave(queue, row);
   ClearExpiry(row);
   if (again != nullptr) StartTtl(*queue, *again, due_us, row);
-  row->takes_late_ack = false;
+  row->takes_late_ack = row->no_retry = false;
   row->died_in = 0;
   if (row->attempt == 0) ledger_.Delete(SequenceKey(RowKind::kAttempts, queue->row.number, row->sequence, &key_));
   row->attempts_forgiven = row->attempt;
@@ -390,7 +390,7 @@ void TaskStates::Retire(CachedQueue* queue, std::string_view task_id, TaskRow* r
   row->failed_in = 0;
   row->position = 0;
   row->added_after_us = row->max_delay_us = row->first_delay_us = 0;
-  row->takes_late_ack = false;
+  row->takes_late_ack = row->no_retry = false;
   row->died_in = 0;
   row->webhook_id.clear();
   row->snooze_reason.clear();

@@ -59,6 +59,7 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
           command.nack(), LeaseEnd::kNacked,
           [&](CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row) {
             KeepCheckpoint(entry_, lease, &queue->row, row);
+            row->no_retry = row->no_retry && command.nack().reject();
             // An older build counts the attempt, so its version's rules must too.
             const bool snoozes = command.nack().snooze() && entry_.version >= kApplyVersionOfSnoozes;
             row->takes_late_ack = snoozes && entry_.version >= kApplyVersionOfLateAcks;
@@ -85,12 +86,14 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
             if (!command.release().begun()) Refund(queue, *row);
             states_.Leave(queue, row);
             row->last_end = LeaseEnd::kReleased;
+            row->no_retry = false;
             --row->attempt;
             ++hints_.counts.released;
             states_.ReturnToQueue(queue, lease.task_id(), row, entry_.now_us);
           },
           outcome);
     case Command::kExtend:
+      StopRetries(command.extend());
       return UpdateEach(
           command.extend(), LeaseEnd::kNone,
           [&](CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row) {
@@ -135,7 +138,8 @@ void TaskMachine::CompleteTask(const storage::v1::CompleteCommand& command, stor
   outcome->set_status(Judge(*queue, row, lease, LeaseEnd::kAcked));
   if (outcome->status() != storage::v1::LEASE_STATUS_OK && !entry_.Planted(PlantedBug::kCompletedTwice)) return;
   Enqueuer::Loads loads;
-  loads[command.ack().queue()] = {.tasks = -1, .bytes = -static_cast<int64_t>(row.content_bytes)};
+  loads[command.ack().queue()] = {.tasks = row.state == TaskState::kDead ? 0 : -1,
+                                  .bytes = -static_cast<int64_t>(row.content_bytes)};
   for (const storage::v1::EnqueueCommand& next : command.follow_ups()) {
     if (!enqueuer_.Refuses(next, &loads, outcome->add_added())) continue;
     outcome->set_refused(true);
@@ -183,7 +187,7 @@ LeaseStatus TaskMachine::Judge(const CachedQueue& queue, const TaskRow& row, con
   const bool leased = row.state == TaskState::kLeased;
   if (leased && Matches(lease, row)) {
     // A stall can spare a lease beyond its time limit, at which the handler may have given up.
-    const bool is_overdue = end == LeaseEnd::kAcked && entry_.version >= kApplyVersionOfSparedLeases &&
+    const bool is_overdue = end == LeaseEnd::kAcked && !row.no_retry && entry_.version >= kApplyVersionOfSparedLeases &&
                             std::max(row.due_us, meta_.lease_floor_us) <= entry_.now_us;
     return is_overdue && leases_.IsPastTimeLimit(queue, row, row.leased_us) ? storage::v1::LEASE_STATUS_STALE
                                                                             : storage::v1::LEASE_STATUS_OK;
@@ -197,7 +201,7 @@ LeaseStatus TaskMachine::Judge(const CachedQueue& queue, const TaskRow& row, con
 bool TaskMachine::IsLateAck(const CachedQueue& queue, const TaskRow& row, const storage::v1::Lease& lease) const {
   const bool by_name = !lease.worker_id().empty();
   if (!row.takes_late_ack || row.state == TaskState::kEnded || (!by_name && row.token != lease.token())) return false;
-  if (!by_name && TimeLimit(queue, row) == 0) return true;
+  if (!by_name && (row.no_retry || TimeLimit(queue, row) == 0)) return true;
   // A snooze leaves no record of who had the task, or since when.
   if (row.last_end == LeaseEnd::kSnoozed) return false;
   std::string bytes;
@@ -205,7 +209,23 @@ bool TaskMachine::IsLateAck(const CachedQueue& queue, const TaskRow& row, const 
   const auto last = std::find_if(attempts.rbegin(), attempts.rend(),
                                  [](const AttemptRow& attempt) { return attempt.end != AttemptEnd::kTooLate; });
   return last != attempts.rend() && (!by_name || last->worker_id == lease.worker_id()) &&
-         !leases_.IsPastTimeLimit(queue, row, last->leased_us);
+         (row.no_retry || !leases_.IsPastTimeLimit(queue, row, last->leased_us));
+}
+
+// A worker was cut off just as it began a task, so the lease has expired and the task waits for its retry. Until another
+// worker has it, the news still keeps it from running twice.
+void TaskMachine::StopRetries(const storage::v1::ExtendCommand& command) {
+  if (!command.no_retry() || entry_.version < kApplyVersionOfNoRetry) return;
+  CachedQueue* queue = queues_.Find(command.queue());
+  if (queue == nullptr) return;
+  for (const storage::v1::Lease& lease : command.leases()) {
+    TaskRow row;
+    if (!states_.Find(*queue, lease.task_id(), &row) || row.state == TaskState::kDead) continue;
+    if (row.last_end != LeaseEnd::kExpired || !IsLateAck(*queue, row, lease)) continue;
+    states_.Leave(queue, &row);
+    row.no_retry = true;
+    states_.MarkDead(queue, lease.task_id(), &row);
+  }
 }
 
 // A repeat changes nothing, because a later call may have extended the lease further.
@@ -216,6 +236,7 @@ void TaskMachine::ExtendLease(CachedQueue* queue, const storage::v1::Lease& leas
   if (repeated && !entry_.Planted(PlantedBug::kExtensionDoneAgain)) return;
   if (command.call() != 0) KeepNewest(command.call(), kExtensionsKeptMax, &row->extended);
   if (entry_.version >= kApplyVersionOfProgress) NoteProgress(lease, row);
+  if (command.no_retry() && entry_.version >= kApplyVersionOfNoRetry) row->no_retry = true;
   KeepCheckpoint(entry_, lease, &queue->row, row);
   const int64_t before_us = row->due_us;
   leases_.SetDeadline(*queue, LeaseDuration(*queue, command), row);

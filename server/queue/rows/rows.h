@@ -426,6 +426,7 @@ struct TaskRow {
   uint32_t request = 0;         // the hash of the request id of `call`; 0: it had none
   int64_t first_delay_us = 0;   // from when it was added until it was first due; until it ends
   bool takes_late_ack = false;  // its last lease has expired or was nacked, and an ack with that token still counts
+  bool no_retry = false;        // leased: it dies if the lease expires. Dead: that has happened
   uint64_t died_in = 0;         // dead: the set that counts it as done after such an ack
   bool held = false;            // delayed: only until the task that is leased with its key is done
   bool brought_back = false;    // has a key, and took a cancelled task's id. Replaced: so did its successor

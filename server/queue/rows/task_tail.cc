@@ -17,7 +17,8 @@ enum class TailTag : uint8_t {
   kHeld = 5,
   kWebhookId = 6,
   kDisplaced = 7,
-  kBroughtBack = 8
+  kBroughtBack = 8,
+  kNoRetry = 9
 };
 
 constexpr size_t kTailSizeBytes = 2;
@@ -42,6 +43,9 @@ void ReadTailField(RowReader* reader, TaskRow* row) {
     case TailTag::kBroughtBack:
       row->brought_back = true;
       return;
+    case TailTag::kNoRetry:
+      row->no_retry = true;
+      return;
     case TailTag::kDisplaced:
       row->displaced = true;
       return;
@@ -56,7 +60,7 @@ void ReadTailField(RowReader* reader, TaskRow* row) {
 
 bool HasTail(const TaskRow& row) {
   return row.request != 0 || row.first_delay_us != 0 || row.takes_late_ack || row.died_in != 0 || row.held ||
-         row.displaced || row.brought_back || !row.webhook_id.empty();
+         row.displaced || row.brought_back || row.no_retry || !row.webhook_id.empty();
 }
 
 void AppendTail(const TaskRow& row, std::string* out) {
@@ -72,6 +76,7 @@ void AppendTail(const TaskRow& row, std::string* out) {
   if (row.died_in != 0) field(TailTag::kDiedIn).Varint(row.died_in);
   if (row.brought_back) field(TailTag::kBroughtBack);
   if (row.displaced) field(TailTag::kDisplaced);
+  if (row.no_retry) field(TailTag::kNoRetry);
   if (row.held) field(TailTag::kHeld);
   if (!row.webhook_id.empty()) field(TailTag::kWebhookId).String(row.webhook_id);
   const size_t size = out->size() - begin;

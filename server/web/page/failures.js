@@ -17,14 +17,13 @@ const KINDS = {
 // The states that have causes.
 export const FAILED_STATES = Object.keys(KINDS);
 
-const ENDS = {
-  ATTEMPT_END_EXPIRED: "The lease expired: the worker died, hung, or was too slow",
-  ATTEMPT_END_TOO_LATE: "Not delivered before its ttl ended",
-};
-
 export function reasonOf(attempt) {
   if (!attempt) return "No attempt is remembered";
-  return ENDS[attempt.end] || attempt.reason || "The worker gave no reason";
+  if (attempt.end === "ATTEMPT_END_TOO_LATE") return "Not delivered before its ttl ended";
+  if (attempt.end === "ATTEMPT_END_EXPIRED" && attempt.reason === "lease expired") {
+    return "The lease expired: the worker died, hung, or was too slow";
+  }
+  return attempt.reason || "The worker gave no reason";
 }
 
 // Returns a ListCausesResponse with the state and filter that it is for.

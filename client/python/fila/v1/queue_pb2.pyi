@@ -241,18 +241,20 @@ class EnqueueStreamResult(_message.Message):
     def __init__(self, sequence: _Optional[int] = ..., position: _Optional[int] = ..., result: _Optional[_Union[EnqueueResult, _Mapping]] = ...) -> None: ...
 
 class ExtendLeaseRequest(_message.Message):
-    __slots__ = ["lease_duration", "leases", "queue", "worker_id", "worker_info"]
+    __slots__ = ["lease_duration", "leases", "no_retry", "queue", "worker_id", "worker_info"]
     LEASES_FIELD_NUMBER: _ClassVar[int]
     LEASE_DURATION_FIELD_NUMBER: _ClassVar[int]
+    NO_RETRY_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     WORKER_INFO_FIELD_NUMBER: _ClassVar[int]
     lease_duration: _duration_pb2.Duration
     leases: _containers.RepeatedCompositeFieldContainer[LeaseRef]
+    no_retry: bool
     queue: str
     worker_id: str
     worker_info: WorkerInfo
-    def __init__(self, queue: _Optional[str] = ..., leases: _Optional[_Iterable[_Union[LeaseRef, _Mapping]]] = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., worker_info: _Optional[_Union[WorkerInfo, _Mapping]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., leases: _Optional[_Iterable[_Union[LeaseRef, _Mapping]]] = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., worker_info: _Optional[_Union[WorkerInfo, _Mapping]] = ..., no_retry: bool = ...) -> None: ...
 
 class ExtendLeaseResponse(_message.Message):
     __slots__ = ["results"]

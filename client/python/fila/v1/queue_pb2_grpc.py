@@ -146,7 +146,7 @@ class QueueServiceServicer(object):
     def Ack(self, request, context):
         """Finishes tasks that are done. Returns one status per lease, in order. An ack also counts after its lease has expired
         or was nacked, even for a dead letter, until the task is leased again, redriven or cancelled. It does not count
-        after a time limit or a release.
+        after a release, or after a time limit without ExtendLeaseRequest.no_retry.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

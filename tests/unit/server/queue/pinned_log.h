@@ -57,7 +57,7 @@ inline const std::map<std::string_view, std::string_view> kPinnedGrammar = {
     {"ack", "$held leases {$token (||||$worker) [3 (|result: 'r')] [5 (||result_problem: 'p')]}"},
     {"nack", R"(nack {$held leases {$token $progress} (|delay_us: $span) reason: 'why' [3 (|||||reject: true)]
         [6 (|snooze: true whole_group: $bool)] [7 (|stack_trace: 'at (a|b)')] [8 backoff: $bool]})"},
-    {"extend", "extend {$held leases {$token $progress} $duration [3 $call]}"},
+    {"extend", "extend {$held leases {$token $progress} $duration [3 $call] [10 (||no_retry: true)]}"},
     {"release",
      "release {$held leases {$token [9 (|checkpoint: 'r')]} delivery: (0|0|1) [3 by_holder: $bool] [7 begun: $bool]}"},
     {"redrive", R"(redrive {$queue [3 $request (|next: 7)] (max_tasks: (1|1|20)|$named|$named|$named)})"},

@@ -118,7 +118,7 @@ TEST_F(TaskId, ANewCallRedrivesADeadLetterWithItsOwnTimesAndNeverOverwritesIt) {
   storage::v1::TaskToAdd later = DelayedTask("a", 60 * kSecondUs);
   later.set_ttl_us(90 * kSecondUs);
   const Command second = Try(3, later);
-  EXPECT_THAT(Send(second), ElementsAre(kRepeated)) << "it has its place in the full queue";
+  EXPECT_THAT(Send(second), ElementsAre(kRepeated)) << "a dead letter does not fill the queue";
   EXPECT_EQ(Details("a").expires_us(), now_us_ + 90 * kSecondUs);
   EXPECT_THAT(Drain(), IsEmpty());
   Pass(60 * kSecondUs);

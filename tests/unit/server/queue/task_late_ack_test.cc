@@ -100,6 +100,82 @@ TEST_F(LateAck, DoesNotCountBeyondTheTimeLimitOfAnExpiredOrSparedLease) {
   EXPECT_EQ(machine_->Apply(entry, Results::kWanted).results.at(0).update().updates(0).status(), kStale);
 }
 
+class NoRetry : public LateAck {
+ protected:
+  storage::v1::LeaseStatus Forbid(const LeasedTaskOutcome& task) {
+    Command command = Extend(task.task_id(), task.token(), 30 * kSecondUs);
+    command.mutable_extend()->set_no_retry(true);
+    return Status(command);
+  }
+  storage::v1::TaskState StateOf(const LeasedTaskOutcome& task) { return Details(task.task_id()).state(); }
+};
+
+TEST_F(NoRetry, MakesADeadLetterOfALostTaskAndOfNoOther) {
+  const LeasedTaskOutcome begun = Begin();
+  const LeasedTaskOutcome prefetched = Begin();
+  EXPECT_EQ(Forbid(begun), kOk);
+  EXPECT_EQ(Status(Extend(begun.task_id(), begun.token(), kSecondUs)), kOk);
+  Restart();
+  Expire();
+  EXPECT_THAT(Drain(), ElementsAre(prefetched.task_id()));
+  EXPECT_EQ(StateOf(begun), storage::v1::TASK_STATE_DEAD);
+  EXPECT_EQ(Details(begun.task_id()).attempts(0).reason(),
+            "its worker was lost while it ran, and it must not run twice");
+}
+
+TEST_F(NoRetry, LetsTheWorkerFinishEvenBeyondTheTimeLimit) {
+  Run({Enqueue({})});
+  for (const int64_t limit_us : {int64_t{0}, 10 * kSecondUs, 40 * kSecondUs}) {
+    Configure([=](auto* settings) { settings->set_time_limit_us(limit_us); });
+    const LeasedTaskOutcome task = Begin();
+    Forbid(task);
+    Expire();
+    Expire();
+    EXPECT_EQ(StateOf(task), storage::v1::TASK_STATE_DEAD);
+    EXPECT_EQ(Status(Ack(task.task_id(), task.token())), kOk);
+    EXPECT_EQ(machine_->task_count(), 0U);
+  }
+}
+
+TEST_F(NoRetry, StillCountsAfterAnExpiryButNotAfterANackOrAnotherDelivery) {
+  const LeasedTaskOutcome cut_off = Begin();
+  Expire();
+  EXPECT_EQ(Forbid(cut_off), kStale);
+  EXPECT_EQ(StateOf(cut_off), storage::v1::TASK_STATE_DEAD);
+  EXPECT_EQ(Status(Ack(cut_off.task_id(), cut_off.token())), kOk);
+
+  const LeasedTaskOutcome nacked = Begin();
+  Run({Nack(nacked.task_id(), nacked.token())});
+  EXPECT_EQ(Forbid(nacked), kStale);
+  EXPECT_EQ(TakeOne().task_id(), nacked.task_id());
+  Expire();
+  EXPECT_EQ(Forbid(nacked), kStale);
+  EXPECT_THAT(Drain(), ElementsAre(nacked.task_id()));
+}
+
+TEST_F(NoRetry, EndsWithItsLease) {
+  const auto redrive = [this](const auto&) {
+    Expire();
+    Command back;
+    back.mutable_redrive()->set_queue("q");
+    back.mutable_redrive()->set_max_tasks(1);
+    Run({back});
+  };
+  const std::vector<Ending> endings = {[this](const auto& task) { Run({Nack(task.task_id(), task.token())}); },
+                                       [this](const auto& task) { Run({Release(task.task_id(), task.token())}); },
+                                       redrive};
+  for (const Ending& end : endings) {
+    const LeasedTaskOutcome task = Begin();
+    Forbid(task);
+    end(task);
+    Forbid(task);  // a late copy
+    EXPECT_EQ(TakeOne().task_id(), task.task_id());
+    Expire();
+    EXPECT_THAT(Drain(), ElementsAre(task.task_id()));
+    Cancel(task.task_id());
+  }
+}
+
 TEST_F(LateAck, CountsByNameOnlyForTheLastWorker) {
   const std::string task_id = Begin().task_id();
   Expire();

@@ -44,6 +44,32 @@ TEST_F(TaskLimitTest, AQueueTakesTasksExactlyUntilItIsFull) {
   EXPECT_EQ(machine_->TakeHints().counts.refused, 3U);
 }
 
+TEST_F(TaskLimitTest, DeadLettersTakeBytesButNoPlace) {
+  Run({Sized("dead", 60)});
+  Configure([](QueueSettings* settings) {
+    settings->set_max_tasks(1);
+    settings->set_max_bytes(100);
+    settings->set_max_attempts(1);
+  });
+  const LeasedTaskOutcome dead = TakeOne();
+  Run({Nack("dead", dead.token())});
+  EXPECT_THAT(Exceptions(RunOne(Sized("large", 41))), ElementsAre(kFull));
+  EXPECT_THAT(Exceptions(RunOne(Sized("fits", 30))), IsEmpty());
+  EXPECT_THAT(Exceptions(RunOne(Sized("second", 1))), ElementsAre(kFull));
+
+  Command again = Sized("dead", 60);
+  again.mutable_enqueue()->mutable_tasks(0)->set_request(7);
+  EXPECT_THAT(Exceptions(RunOne(again)), ElementsAre(kFull)) << "a producer's redrive needs a place";
+  Command late;
+  *late.mutable_complete()->mutable_ack() = Ack("dead", dead.token()).ack();
+  *late.mutable_complete()->add_follow_ups() = Sized("next", 1).enqueue();
+  EXPECT_TRUE(RunOne(late).complete().refused()) << "a late ack frees no place";
+  Command redrive;
+  redrive.mutable_redrive()->set_queue("q");
+  redrive.mutable_redrive()->set_max_tasks(1);
+  EXPECT_EQ(RunOne(redrive).redrive().redriven(), 1U) << "an operator's redrive needs none";
+}
+
 TEST_F(TaskLimitTest, AnAtomicBatchFitsOrChangesNothing) {
   Run({Enqueue({"a"})});
   Configure([](QueueSettings* settings) { settings->set_max_tasks(3); });
@@ -118,18 +144,18 @@ TEST_F(TaskLimitTest, ATaskThatCanNeverFitIsTheOnlyOneOfItsBatchThatCountsAsRefu
   EXPECT_EQ(machine_->TakeHints().counts.refused, 1U);
 }
 
-TEST_F(TaskLimitTest, DeadLettersCountUntilTheyAreGone) {
-  Run({Enqueue({"a"})});
+TEST_F(TaskLimitTest, TheBytesOfDeadLettersCountUntilTheyAreGone) {
+  Run({Sized("a", 1)});
   Configure([](QueueSettings* settings) {
-    settings->set_max_tasks(1);
+    settings->set_max_bytes(1);
     settings->set_max_attempts(1);
     settings->set_dead_retention_us(5 * kSecondUs);
   });
   Run({Nack("a", TakeOne().token())});
   EXPECT_EQ(Counts().dead, 1U);
-  EXPECT_THAT(Exceptions(RunOne(Enqueue({"b"}))), ElementsAre(kFull));
+  EXPECT_THAT(Exceptions(RunOne(Sized("b", 1))), ElementsAre(kFull));
   Pass(5 * kSecondUs);
-  EXPECT_THAT(Exceptions(RunOne(Enqueue({"c"}))), IsEmpty());
+  EXPECT_THAT(Exceptions(RunOne(Sized("c", 1))), IsEmpty());
 }
 
 TEST_F(TaskLimitTest, WorkersHaveNoMoreTasksThanAllowed) {
