@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sysconfig
 import traceback
-from typing import Iterator, List, Optional
+from typing import Any, Iterator, List, Optional
 
 from fila._settings import without_tokens
 from fila._shortening import pattern_of, shortened
@@ -44,7 +44,7 @@ def with_traceback(error: BaseException) -> str:
     names each of its faults once, in a fixed order. Never raises."""
     try:
         members = _faults_in(error)
-        place = _place(members[0]) or _place(error)
+        place = _place_of(members[0].__traceback__) or _place_of(error.__traceback__)
         parts = [(joint, _summary(each)) for member in members
                  for joint, each in [("; and ", member), *(("; after ", cause) for cause in _causes(member))]]
         while len(parts) > ERRORS_MOST:  # members say more than their causes
@@ -55,6 +55,12 @@ def with_traceback(error: BaseException) -> str:
         return "".join(joint + text for joint, text in zip(joints, texts))
     except Exception:  # an exception's attributes can run its own code
         return _summary(error)
+
+
+def raised_at(task: str, error: BaseException, frames: Any) -> str:
+    """For an error that has come from another process, apart from its traceback."""
+    place = _place_of(frames)
+    return shortened([f"{task}: {_summary(error)}"], WHOLE_BYTES - len(place.encode()))[0] + place
 
 
 def is_library(file: str) -> bool:
@@ -78,7 +84,7 @@ def _faults_in(error: BaseException) -> List[BaseException]:
     """The error itself, or one member of each kind in a group."""
     if not _is_group(error):
         return [error]
-    members = sorted(_members(error), key=lambda member: (_place(member), _summary(member)))
+    members = sorted(_members(error), key=lambda member: (_place_of(member.__traceback__), _summary(member)))
     by_pattern = {pattern_of(_summary(member)): member for member in members}
     return [by_pattern[pattern] for pattern in sorted(by_pattern)]
 
@@ -100,9 +106,9 @@ def _cause_of(error: BaseException) -> Optional[BaseException]:
     return None if error.__suppress_context__ and type(error).__module__ != "httpcore" else error.__context__
 
 
-def _place(error: BaseException) -> str:
+def _place_of(trace: Any) -> str:
     """Innermost first, and without the frames of libraries, unless there are no others."""
-    frames = [(frame.f_code, line) for frame, line in traceback.walk_tb(error.__traceback__)
+    frames = [(frame.f_code, line) for frame, line in traceback.walk_tb(trace)
               if not frame.f_code.co_filename.startswith(OURS)]
     own = [(code, line) for code, line in frames if not is_library(code.co_filename)]
     places = [f"{os.path.basename(code.co_filename)}:{line} in {code.co_name}" for code, line in own or frames]

@@ -11,7 +11,6 @@ import contextlib
 import functools
 import itertools
 import os
-import pickle
 import queue
 import socket
 import threading
@@ -19,6 +18,7 @@ from typing import Any, Callable, Dict, Iterator, Optional, Tuple
 
 from fila import _settings
 from fila._child import Child
+from fila._frames import frame, read_frames
 from fila._steps import Cancel, Outcome, Report, Try
 from fila._threads import new_queue
 from fila._wire import GrpcWire, Wire
@@ -34,25 +34,13 @@ class _Link:
         _start_thread(self._write)
 
     def send(self, *message: object) -> None:
-        data = pickle.dumps(message)
-        self._outbox.put(len(data).to_bytes(8, "big") + data)
+        self._outbox.put(frame(*message))
 
     def messages(self) -> Iterator[Tuple[Any, ...]]:
         """Until the other process has ended."""
-        try:
-            while True:
-                yield pickle.loads(self._read(int.from_bytes(self._read(8), "big")))
-        except (EOFError, OSError):
-            self._outbox.put(None)
-
-    def _read(self, size: int) -> bytearray:
-        data = bytearray()
-        while len(data) < size:
-            part = self.socket.recv(size - len(data))
-            if not part:
-                raise EOFError
-            data += part
-        return data
+        for frames in read_frames(self.socket):
+            yield from frames
+        self._outbox.put(None)
 
     def _write(self) -> None:
         with contextlib.closing(self.socket):

@@ -19,8 +19,12 @@ _FRAME = re.compile(r'^([ |]*)File "(.*)", line \d+.*(?:\n\1  .{1,200})?', re.MU
 def stack_trace_of(error: BaseException) -> str:
     """As Python prints it, with its causes. Empty for an error that was never raised. Never raises."""
     with contextlib.suppress(Exception):
-        return _shortened(without_tokens(_formatted(error)).encode(errors="backslashreplace").decode())
+        return as_stack_trace(_formatted(error))
     return ""
+
+
+def as_stack_trace(formatted: str) -> str:
+    return _shortened(without_tokens(formatted).encode(errors="backslashreplace").decode())
 
 
 def _formatted(error: BaseException) -> str:

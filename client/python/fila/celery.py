@@ -23,6 +23,7 @@ except ModuleNotFoundError as missing:
 from fila import _clock, _process, _roster
 from fila._celery import broadcast_channel, broadcast_lines, broker, calls, channel, health, routes, tickets
 from fila._celery.broadcast_jobs import shared_client
+from fila._celery.link import LOOK_SECONDS
 
 __all__ = ["Transport"]
 
@@ -58,7 +59,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
     def drain_events(self, connection: Any, timeout: Optional[float] = None) -> None:
         """The blocking loop, which gevent uses. It can return without a message, so that Celery sends its acks."""
         until = _clock.now() + (math.inf if timeout is None else timeout)
-        while not self._receive(min(until - _clock.now(), health.LOOK_SECONDS)):
+        while not self._receive(min(until - _clock.now(), LOOK_SECONDS)):
             if _clock.now() >= until:
                 raise socket.timeout()
 
@@ -83,7 +84,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
         for source, receive in _sources(consuming).items() if self._hub else ():
             self.unwatch(source)
             self._hub.add_reader(source, receive)
-            self._watched[source] = (self._hub.call_repeatedly(health.LOOK_SECONDS, source.look)
+            self._watched[source] = (self._hub.call_repeatedly(LOOK_SECONDS, source.look)
                                      if consuming.link and source is consuming.link else None)
 
     def unwatch(self, source: Any) -> None:

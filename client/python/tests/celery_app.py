@@ -127,3 +127,31 @@ def end(self, how):
 def hold_the_gil(key, seconds):
     note(key)
     ctypes.PyDLL(None).sleep(seconds)
+
+
+@app.task(name="fail", bind=True, throws=(KeyError,), max_retries=1)
+def fail(self, key, how="raise"):
+    """Until the test lets it end."""
+    note(key)
+    if (FOLDER / key).exists():
+        return key
+    if how == "kill":
+        os.kill(os.getpid(), signal.SIGKILL)
+    if how == "retry":
+        raise self.retry(countdown=0, exc=TimeoutError("for the last time"))
+    if how == "hang":
+        time.sleep(3600)
+    raise {"raise": ConnectionError("the database is down"), "throws": KeyError(key), "ignore": Ignore(),
+           "reject": Reject("no such customer"), "exit": SystemExit(3)}[how]
+
+
+@app.task(name="errback")
+def errback(request, error, _):
+    note(f"errback of {request.args[0]}", error=type(error).__name__)
+
+
+@signals.task_postrun.connect
+def die_after_the_result(args, **_):
+    if args and args[0] == "dies afterwards" and not (FOLDER / "has died").exists():
+        (FOLDER / "has died").touch()
+        os.kill(os.getpid(), signal.SIGKILL)

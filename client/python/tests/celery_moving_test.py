@@ -88,15 +88,15 @@ class Prefixes(Case):
 
 
 class Requeues(Case):
-    def test_that_count_end_a_task_that_kills_its_process_also_across_a_failover(self) -> None:
+    def test_end_for_a_task_that_kills_its_process_also_across_a_failover(self) -> None:
         cluster = self.enterContext(Cluster(handover_seconds=None))
-        shop = self.shop(servers=cluster.servers, client=cluster.client, count_requeues=True)
+        shop = self.shop(servers=cluster.servers, client=cluster.client)
         self.limit_attempts(shop, 3)
         shop.send("kill_own_process", "poison")
         shop.worker(*ALONE)
         shop.wait_for("poison")
         cluster.kill(shop.until("a node leads", cluster.leader))
-        shop.until("it is dead", lambda: "dead letter, because it has no attempts left" in shop.log())
+        shop.until("it is dead", lambda: shop.stats().dead)
         self.assertEqual((shop.stats().dead, len(shop.notes())), (1, 3))
 
     def test_after_a_cold_shutdown_mark_only_the_task_that_ran(self) -> None:
@@ -117,7 +117,7 @@ class Slow(Case):
         self.assertTrue(self.check_cold_shutdown("threads")[0])
 
     def test_a_task_that_kills_whole_workers_takes_no_other_task_with_it(self) -> None:
-        shop = self.shop(count_requeues=True)
+        shop = self.shop()
         self.limit_attempts(shop, 3)
         shop.send("kill_own_process", "poison")
         for key in range(3):

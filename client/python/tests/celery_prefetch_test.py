@@ -237,6 +237,10 @@ class Waits(Case):
         stage.cluster.kill(1, signal.SIGSTOP)
         self.addCleanup(stage.cluster.kill, 1)
         stage.let_end("first")
+        with self.assertRaises(fila.Unavailable):  # meanwhile, the check gets no answer
+            fila.Client(stage.cluster.servers, timeout=3).call(admin_pb2.GetQueueStatsRequest(queue="none"))
+        self.assertFalse(stage.notes("second"), "the cluster could not learn that it has begun")
+        stage.cluster.kill(1, signal.SIGCONT)
         stage.until("it has ended", lambda: stage.notes("second") or "Hard time limit" in stage.log())
         self.assertTrue(stage.notes("second"))
 

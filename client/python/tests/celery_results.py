@@ -13,3 +13,21 @@ class Files(FilesystemBackend):
         draft = uuid.uuid4().hex.encode()
         super().set(draft, value)
         os.replace(self._filename(draft), self._filename(key))
+
+
+class Counting(Files):
+    """Counts the members of a chord as they end, as Redis and memcached do."""
+
+    implements_incr = True
+
+    def incr(self, key):
+        with open(self._filename(b"counts"), "ab", buffering=0) as file:
+            file.write(b"+")
+            return file.tell()
+
+    def apply_chord(self, header_result_args, body, **options):
+        self._apply_chord_incr(header_result_args, body, **options)
+
+    @property
+    def client(self):
+        return self

@@ -223,7 +223,10 @@ class Outages(Case):
             shop.let_end(key)
             with self.assertRaises(OperationalError):
                 hasty.app.control.revoke("some id")
-        shop.wait_for("limited")  # the pool has it, so it runs without an answer
+        shop.until("it says why it waits", lambda: "tasks wait until the cluster says" in shop.log())
+        self.assertEqual((shop.notes("limited"), limited.state), ([], "PENDING"))
+        cluster.start_all()
+        shop.wait_for("limited")
         shop.await_state(limited, "FAILURE")
         self.assertIn("Hard time limit (1s) exceeded", shop.log())
 

@@ -23,6 +23,7 @@ from celery_stage import Shop
 from fila._celery import keeper, link
 from fila._celery.broker import Broker, queue_name
 from fila._celery.leases import Lease, Leases
+from fila._frames import await_frame, frame
 from fila.v1 import admin_pb2, queue_pb2
 
 CLUSTER = Cluster((1,))
@@ -76,7 +77,7 @@ class Keepers(Case):
                 made.put_nowait(request.queue)
                 return queue_pb2.NackResponse()
 
-            leases = Leases(types.SimpleNamespace(call=call), Broker.of(URL, {}, None, None), "", None)
+            leases = Leases(types.SimpleNamespace(call=call), "", None)
             running, ended = asyncio.create_task(leases.run()), asyncio.Event()
             leases.return_after("cancelled", asyncio.create_task(ended.wait()))
             for queue in "cancelled", "other":
@@ -95,7 +96,7 @@ class Keepers(Case):
             for verdict, lost in (link.UNBEGUN, False), (link.REQUEUE, True), (link.ACK, True):
                 last = own._leases.hold(Lease("queue", "task", 1, 1, 0.0, seconds=0.01, lost=lost))
                 own._leases.settle(last, verdict)  # nothing sends it
-            stopping = asyncio.ensure_future(own._stop(link.UNBEGUN, 0.01, 3600))
+            stopping = asyncio.ensure_future(own._stop(0.01, 3600))
             await asyncio.wait([stopping], timeout=0.5)
             self.assertFalse(stopping.done(), "an ack can outlast its lease")
             own._leases.held.remove(last)
@@ -111,10 +112,10 @@ class Keepers(Case):
             task, = (await own._client.call(own._request("overtaken", 1))).tasks
             lease = own._leases.hold(Lease.of(task, own._broker, -3600.0))  # as if it had expired
             own._leases.settle(lease, link.ACK)  # nothing sends it yet
-            fetching = asyncio.ensure_future(own._insist(own._request("overtaken", 1)))
+            fetching = asyncio.ensure_future(own._dequeue(own._request("overtaken", 1)))
             await asyncio.wait([fetching], timeout=0.5)
             self.assertFalse(fetching.done())
-            await own._leases._settle_decided()
+            await own._leases._settle([lease])
             await asyncio.wait_for(fetching, PATIENCE_SECONDS)
             await own._client.close()
 
@@ -131,20 +132,20 @@ class Keepers(Case):
 
         async def leases():
             """On the keeper's thread: CPython fails to build a tuple while another thread holds all objects."""
-            return sum(type(each) is Lease for each in gc.get_objects())
+            return sum(type(each) is Lease and each.queue in ("ends", "timeouts") for each in gc.get_objects())
 
         async def work(reader, writer, queue):
             CLUSTER.client.enqueue_many(queue, verdicts)
-            writer.write(link.frame(link.CONSUME, queue))
+            writer.write(frame(link.CONSUME, queue))
             tasks = []
             while len(tasks) < len(verdicts):
-                kind, *task = await keeper._receive(reader)
+                kind, *task = await await_frame(reader)
                 tasks += [(Lease(*task[0]).tag, task[-1])] if kind == link.TASK else []
             self.assertGreaterEqual(await leases(), len(verdicts))
             if queue == "timeouts":
                 await until("they time out", lambda: CLUSTER.call("queues/timeouts")["leased"] == "0")
             for tag, verdict in tasks:
-                writer.write(link.frame(link.SETTLE, tag, verdict.decode(), "a reason"))
+                writer.write(frame(link.SETTLE, tag, verdict.decode(), "a reason"))
             loop = asyncio.get_running_loop()
             await until("no lease is left", lambda: not asyncio.run_coroutine_threadsafe(leases(), loop).result())
 
@@ -153,7 +154,7 @@ class Keepers(Case):
             running = asyncio.ensure_future(keeper.Keeper(Broker.of(URL, {}, None, None), "", theirs[1]).run(theirs[0]))
             for queue in "ends", "timeouts":
                 await work(*ours, queue)
-            ours[1].write(link.frame(link.CLOSE))
+            ours[1].write(frame(link.CLOSE))
             await running
 
         asyncio.run(both())
@@ -172,7 +173,7 @@ class Slow(Case):
     def test_a_worker_with_hung_threads_ends(self):
         self.check_hung_worker("threads", 1)
 
-    def check_task_that_would_be_lost(self, pool, task, **settings):
+    def check_task_that_would_be_given_up(self, pool, task, **settings):
         shop = self.shop("&stuck=2")
         create(shop.queue, time_limit={"seconds": 2}, **settings)
         shop.send(task, "long")
@@ -188,10 +189,10 @@ class Slow(Case):
         self.assertEqual(shop.stats().ready, 1)
 
     def test_a_worker_whose_hung_tasks_are_acked_ends_only_once_others_wait(self):
-        self.check_task_that_would_be_lost("prefork", "gated_early")
+        self.check_task_that_would_be_given_up("prefork", "gated_early")
 
     def test_a_worker_with_a_hung_last_attempt_ends_only_once_others_wait(self):
-        self.check_task_that_would_be_lost("threads", "gated", max_attempts=1)
+        self.check_task_that_would_be_given_up("threads", "gated", max_attempts=1)
 
     def test_a_worker_that_hangs_as_a_whole_is_killed(self):
         self.check_hung_worker("solo", -signal.SIGKILL)

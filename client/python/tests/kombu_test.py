@@ -143,7 +143,7 @@ class Exchanges(Case):
 class Options(Case):
     def test_without_effect_are_named_once_and_without_their_values(self) -> None:
         options = {**self.options, "visibility_timeout": 1, "sentinel_kwargs": {"password": "secret"}, "lease": 9,
-                   "max_retries": 1, "count_requeues": "false"}
+                   "max_retries": 1, "keep_failures": "false"}
         queue = Queue(f"{self.prefix}q", max_length=5, max_priority=9, queue_arguments={"x-dead-letter-exchange": "d"})
         for _ in range(2):
             app = self.app(queue, broker_transport_options=options, broker_vhost="secret")
@@ -156,7 +156,7 @@ class Options(Case):
         self.assertEqual(warnings("secret"), [])
 
     def test_that_are_wrong_are_refused(self) -> None:
-        for name, value in ("count_requeues", "often"), ("queue_name_prefix", 5):
+        for name, value in ("keep_failures", "often"), ("queue_name_prefix", 5):
             with self.assertRaisesRegex(ValueError, name):
                 self.connection(**{name: value}).connect()
 
@@ -283,8 +283,7 @@ class Messages(Case):
         self.assertEqual(self.stats("q").ready, 1)
 
     def test_that_are_requeued_get_no_backoff(self) -> None:
-        CLUSTER.fila("queue", "create", f"{self.prefix}q", "--max-attempts", "99")
-        queue = self.connection(count_requeues=True).SimpleQueue("q")
+        queue = self.connection().SimpleQueue("q")
         queue.put("")
         for _ in range(8):
             queue.get_nowait().requeue()
@@ -305,7 +304,6 @@ class Messages(Case):
         self.assertEqual((len(tries), self.stats("q").ready), (2, 0))
 
     def test_are_what_drain_events_waits_for(self) -> None:
-        """The keeper wakes a consumer that has an open message."""
         connection = self.connection()
         queue = connection.SimpleQueue("q")
         queue.put("open")

@@ -37,7 +37,7 @@ class Replaced(unittest.TestCase):
         shop.send("spawn", "from the pool", 1)
         shop.wait_for("from the pool", 2)
         shop.wait_until_empty()
-        shop.kill(b"keeper_main")
+        shop.kill(b"fila._celery.keeper")
         shop.send("record", "with a new keeper")
         shop.wait_for("with a new keeper")
         self.assertTrue(shop.app.control.ping(limit=1, timeout=PATIENCE_SECONDS))

@@ -220,7 +220,7 @@ class Keepers(unittest.IsolatedAsyncioTestCase):
 
     def test_ask_for_no_refund_after_a_requeue(self) -> None:
         lease = leases.Lease("mail", "again", 1, 2, 0.0, no_reserve=True)
-        lease.decide(link.REQUEUE, "requeued", mock.Mock(count_requeues=False))
+        lease.decide(link.REQUEUE, "requeued")
         request = leases.settlement([lease])
         self.assertEqual((request.snooze, request.not_begun), (True, False))
 

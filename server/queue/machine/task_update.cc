@@ -212,8 +212,8 @@ bool TaskMachine::IsLateAck(const CachedQueue& queue, const TaskRow& row, const 
          (row.no_retry || !leases_.IsPastTimeLimit(queue, row, last->leased_us));
 }
 
-// A worker was cut off just as it began a task, so the lease has expired and the task waits for its retry. Until another
-// worker has it, the news still keeps it from running twice.
+// A worker was cut off just as it began a task, so the lease has expired and the task waits for its retry. Until
+// another worker has it, the news still keeps it from running twice.
 void TaskMachine::StopRetries(const storage::v1::ExtendCommand& command) {
   if (!command.no_retry() || entry_.version < kApplyVersionOfNoRetry) return;
   CachedQueue* queue = queues_.Find(command.queue());

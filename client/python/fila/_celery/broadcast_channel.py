@@ -9,7 +9,7 @@ from __future__ import annotations
 import dataclasses
 import functools
 import itertools
-from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
+from typing import Any, Callable, Dict, List, Optional, Tuple
 
 from kombu import exceptions
 
@@ -19,6 +19,7 @@ from fila._celery.broadcast_lines import Outbox, outboxes
 from fila._celery.broadcast_listener import Listener
 from fila._celery.broadcast_parts import MESSAGE_BYTES_MOST, Outgoing, short_key
 from fila._celery.broadcast_roles import Role, Target, celery_role, learn_event_exchanges
+from fila._celery.channel import Consumer
 from fila._celery.link import log
 from fila._celery.message import TASK_ID, Raw, from_payload, to_payload
 from fila._ids import new_id
@@ -30,16 +31,11 @@ UNSETTLED_MOST = 10_000  # the prefetch limit does not apply, because nothing ho
 _tags = itertools.count()
 
 
-class _Consumer(NamedTuple):
-    no_ack: bool
-    callback: Callable[[Any], object]
-
-
 @dataclasses.dataclass
 class _Queue:
     keys: Dict[Target, List[str]] = dataclasses.field(default_factory=dict)  # its bindings
     listeners: List[Listener] = dataclasses.field(default_factory=list)
-    consumers: Dict[str, _Consumer] = dataclasses.field(default_factory=dict)  # by tag
+    consumers: Dict[str, Consumer] = dataclasses.field(default_factory=dict)  # by tag
 
 
 class Channel(channel.Channel):
@@ -123,7 +119,7 @@ class Channel(channel.Channel):
         state = self._queues.get(queue)
         if state:
             self._listen(state)
-            state.consumers[consumer_tag] = _Consumer(no_ack, callback)
+            state.consumers[consumer_tag] = Consumer(no_ack, callback)
             self.connection.watch(self)
         if not state or any(each.target == queue for each in self.routes.bindings()):
             super().basic_consume(queue, no_ack, callback, consumer_tag, **options)
@@ -142,7 +138,7 @@ class Channel(channel.Channel):
         found: List[Any] = []
         for listener in state.listeners:
             while not found and listener.line.wait(0):
-                self._receive_from(listener, _Consumer(no_ack, found.append))
+                self._receive_from(listener, Consumer(no_ack, found.append))
         return found[0] if found else None
 
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
@@ -216,7 +212,7 @@ class Channel(channel.Channel):
             return False
         return self._receive_from(listener, next(iter(state.consumers.values())))
 
-    def _receive_from(self, listener: Listener, consumer: _Consumer) -> bool:
+    def _receive_from(self, listener: Listener, consumer: Consumer) -> bool:
         return listener.receive(functools.partial(self._pass_on, listener, consumer),
                                 functools.partial(self._reopen, listener))
 
@@ -229,7 +225,7 @@ class Channel(channel.Channel):
         listener.open()
         self.connection.watch(self)
 
-    def _pass_on(self, listener: Listener, consumer: _Consumer, payload: bytes, attempt: int) -> bool:
+    def _pass_on(self, listener: Listener, consumer: Consumer, payload: bytes, attempt: int) -> bool:
         tag, exchange = f"{TAG}{next(_tags)}", listener.target.exchange
         try:
             message = self.Message(from_payload(payload, tag, attempt), channel=self)
@@ -243,13 +239,9 @@ class Channel(channel.Channel):
                 listener.note_missed(1)
                 return False
             self._received[tag] = listener, payload
-        try:
-            consumer.callback(message)
-        except Exception as error:
-            # Celery trusts the shape of a task. A bad one would end all workers at once.
-            if not self._serves_worker() or isinstance(error, (MemoryError, *self.connection.connection_errors)):
-                raise
-            log.exception("a task of exchange %s was dropped, because Celery failed to read it", exchange)
+        if error_of_worker := self._hand_over(message, consumer):
+            log.error("a task of exchange %s was dropped, because Celery failed to read it", exchange,
+                      exc_info=error_of_worker)
             self._received.pop(tag, None)
         return True
 

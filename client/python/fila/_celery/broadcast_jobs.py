@@ -1,6 +1,6 @@
 """The calls for broadcasts and revokes. Each job has threads, in the application or in its keeper, and a socket.
 
-The frames are as in link.py. The first one is (job, settings, the files that were read, roster, channel, argument):
+The first frame is (job, settings, the files that were read, roster, channel, argument):
 
     job       argument           then to the job                 from the job
     LISTEN    key prefixes       (payload, attempt) to requeue   (READY,)  (MESSAGE, payload, attempt)
@@ -16,8 +16,8 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import itertools
 import logging
-import pickle
 import random
 import socket
 import threading
@@ -27,8 +27,8 @@ from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple
 from fila import _clock, _roster, _settings
 from fila._celery import broadcast_parts, calls
 from fila._celery.broadcast_parts import CALL_MESSAGES, MESSAGE_BYTES_MOST, Outgoing
-from fila._celery.link import LENGTH_BYTES, frame
 from fila._connection import CLIENT_CLOSED, Connection
+from fila._frames import frame, read_frames
 from fila._settings import Settings
 from fila._steps import Try
 from fila._wire import KEEPALIVE_SECONDS, QUIET_SECONDS, WAITING
@@ -48,7 +48,6 @@ REPEATS_MOST = int(SILENT_SECONDS / REPEAT_SECONDS)
 GATHER_SECONDS = 0.02  # between two calls with events
 UNHEARD_SECONDS = 1.0  # between two questions whether anybody wants them
 HELD_BYTES_MOST = 2 * MESSAGE_BYTES_MOST
-READ_BYTES = 1 << 18
 HEARTBEATS = "worker."  # begins their keys; every worker sends them unasked, so losing them is worth no warning
 
 _listeners: Dict[Tuple[Client, str], int] = {}  # by channel, at the last publish
@@ -82,23 +81,12 @@ class _Application:
     def __init__(self, end: socket.socket) -> None:
         self._socket = end
         self._sending = threading.Lock()
-        self._unread = bytearray()
+        self.frames = read_frames(end)
 
     def send(self, *messages: Tuple[object, ...]) -> None:
         """Blocks while the application does not read."""
         with self._sending, contextlib.suppress(OSError):  # receive() reports its end
             self._socket.sendall(b"".join(frame(*message) for message in messages))
-
-    def receive(self) -> List[Any]:
-        """All complete frames, and at least one; none at the end."""
-        frames: List[Any] = []
-        with contextlib.suppress(OSError):
-            while not frames and (data := self._socket.recv(READ_BYTES)):
-                self._unread += data
-                while len(self._unread) >= (end := LENGTH_BYTES + int.from_bytes(self._unread[:LENGTH_BYTES], "big")):
-                    frames.append(pickle.loads(self._unread[LENGTH_BYTES:end]))
-                    del self._unread[:end]
-        return frames
 
     def close(self) -> None:
         with self._socket, contextlib.suppress(OSError):
@@ -107,8 +95,7 @@ class _Application:
 
 def _run(application: _Application) -> None:
     with contextlib.closing(application):
-        frames = application.receive()
-        if not frames:
+        if not (frames := next(application.frames, None)):
             return
         job, settings, files, roster, channel, argument = frames.pop(0)
         _roster.share(settings.servers, roster)
@@ -165,7 +152,7 @@ class _Listening:
     def run(self) -> None:
         _start_thread(self._keep_listening)
         _start_thread(self._watch)
-        while frames := self._application.receive():
+        for frames in self._application.frames:
             self._application.send(*((MESSAGE, *again) for again in frames))
         self._ended.set()
         if self._connection:
@@ -245,16 +232,15 @@ class _Posting:
         self._refused_until = 0.0
         self._unreported: Optional[Error] = None  # the first of these refusals
 
-    def run(self, frames: List[Any]) -> None:
+    def run(self, first: List[Any]) -> None:
         sender = _start_thread(self._keep_sending)
-        while frames := frames or self._application.receive():
+        for frames in itertools.chain([first] if first else [], self._application.frames):
             with self._lock:
                 for message in map(Outgoing._make, frames):
                     if self._held_bytes + len(message.payload) <= HELD_BYTES_MOST:
                         self._held.append(message)
                         self._held_bytes += len(message.payload)
             self._has_work.set()
-            frames = []
             if self._asks_first:
                 self._ended.wait(GATHER_SECONDS / 2)  # waking up for each event would cost more than sending it
         self._ended.set()

@@ -16,8 +16,8 @@ from fila import _clock, _process, _roster, _settings, errors
 from fila._celery import broadcast_jobs, spawn
 from fila._celery.broadcast_jobs import CALL, DONE, POST, PUBLISH
 from fila._celery.broadcast_parts import Outgoing
-from fila._celery.health import START_SECONDS
-from fila._celery.link import frame, read_frame
+from fila._celery.link import START_SECONDS
+from fila._frames import Frame, frame, read_frame
 from fila._settings import Settings
 
 STALL_SECONDS = 5.0  # for a job to take or finish a frame
@@ -77,7 +77,7 @@ class Line:
             selector.register(self, selectors.EVENT_READ)
             return bool(selector.select(seconds))
 
-    def receive(self) -> Optional[Tuple[Any, ...]]:
+    def receive(self) -> Optional[Frame]:
         """The next frame; None if the job has ended."""
         with contextlib.suppress(EOFError, OSError):
             return read_frame(self._socket)

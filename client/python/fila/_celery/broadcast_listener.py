@@ -12,8 +12,7 @@ from fila._celery.broadcast_jobs import LISTEN, MESSAGE, MISSED, PROBLEM, READY
 from fila._celery.broadcast_lines import Line, no_job
 from fila._celery.broadcast_parts import short_key
 from fila._celery.broadcast_roles import Role, Target
-from fila._celery.health import START_SECONDS
-from fila._celery.link import log
+from fila._celery.link import START_SECONDS, log
 
 PREFIXES_MOST = 16
 REPORT_SECONDS = 60.0  # at least, between two warnings about lost messages

@@ -21,7 +21,7 @@ NEAR_SECONDS = 0.25  # for a first round of connections, so that one dead host d
 PROBE_SECONDS_LEAST = 0.01
 _FILES = ("tls_ca", "tls_cert", "tls_key", "token_file")
 _PREFIXES = ("global_keyprefix", "queue_name_prefix")  # of kombu's transports for Redis and SQS
-_URL_OPTIONS = ("servers", "lease", "timeout", "stuck", "count_requeues", "reverse_priorities", *_PREFIXES, *_FILES)
+_URL_OPTIONS = ("servers", "lease", "timeout", "stuck", "keep_failures", "reverse_priorities", *_PREFIXES, *_FILES)
 OPTIONS = (*_URL_OPTIONS, "token")
 SSL_OPTIONS = {"ca_certs": "tls_ca", "certfile": "tls_cert", "keyfile": "tls_key"}
 
@@ -49,7 +49,7 @@ class Broker:
     stuck: float = STUCK_SECONDS  # see health.py; 0: never
     of_worker: bool = False  # the process is a Celery worker, which its keeper may end
     prefix: str = ""  # of all names
-    count_requeues: bool = False  # each uses up one of the queue's max_attempts
+    keep_failures: bool = True  # a task that raises becomes a dead letter
     reverse_priorities: bool = False  # Celery's 0 goes first, as on Redis
 
     @staticmethod
@@ -70,8 +70,7 @@ class Broker:
             settings.metadata()
         stuck = 0.0 if options.get("stuck") in (0, "0") else _seconds(options, "stuck", STUCK_SECONDS)
         lease = _seconds(options, "lease", 0.0) if "lease" in options else 0.0
-        return Broker(settings, lease, stuck, prefix=_prefix(options),
-                      count_requeues=_switch(options, "count_requeues"),
+        return Broker(settings, lease, stuck, prefix=_prefix(options), keep_failures=_switch(options, "keep_failures"),
                       reverse_priorities=_switch(options, "reverse_priorities"))
 
     def name(self, kombu_name: str) -> str:
@@ -152,7 +151,7 @@ def _prefix(options: Mapping[str, Any]) -> str:
 
 def _switch(options: Mapping[str, Any], name: str) -> bool:
     """Settings often come from the environment, where "false" must not mean true."""
-    word = str(options.get(name) or False).lower()
+    word = str(getattr(Broker, name) if options.get(name) in (None, "") else options[name]).lower()
     if word not in ("true", "yes", "on", "1", "false", "no", "off", "0"):
         raise ValueError(f"the option {name} must be true or false")
     return word in ("true", "yes", "on", "1")

@@ -15,15 +15,13 @@ from kombu import exceptions
 from kombu.transport import virtual
 
 from fila import _clock, _policy, errors
-from fila._celery import calls, health, leftovers, link, notices, replies, revoke_keys, routes
+from fila._celery import broadcast_lines, calls, health, leftovers, link, notices, replies, revoke_keys, routes, tickets
 from fila._celery.broker import queue_name
-from fila._celery.health import WatchedLink
 from fila._celery.leases import Lease, settlement
-from fila._celery.link import log
+from fila._celery.link import Link, log
 from fila._celery.message import TASK_ID, Raw, from_payload, to_request
 from fila._celery.revoke_keys import Standing
 from fila._celery.routes import Arguments, Binding
-from fila._celery.tickets import Ticket
 from fila._ids import new_id
 from fila._stack_traces import stack_trace_of
 from fila._watchdog import exit_soon
@@ -35,10 +33,10 @@ REQUEUED = "Celery has requeued it"
 workers: List[Any] = []  # Celery's consumers in this process
 
 
-class _Consumer(NamedTuple):
-    queue: str  # as Fila calls it
+class Consumer(NamedTuple):
     no_ack: bool
     callback: Callable[[Any], object]
+    queue: str = ""  # as Fila calls it
 
 
 def lease_of(request: Any) -> Optional[Lease]:
@@ -51,14 +49,14 @@ class Channel(virtual.Channel):  # type: ignore[misc]
 
     def __init__(self, connection: Any, **options: Any) -> None:
         super().__init__(connection, **options)
-        self.link: Optional[WatchedLink] = None  # from the first consumer on
+        self.link: Optional[Link] = None  # from the first consumer on
         self.routes = routes.of(connection.client)
         self.count_slots: Optional[Callable[[], Tuple[int, int]]] = None  # free and all, if it brings a worker's tasks
         self._tasks_read = 0
         self._is_reading = False  # a task may be neither on its way nor in a slot, so the credit is unknown
         self._credit = math.inf, 0  # as the keeper knows it; see link.py
         self._reporting = threading.RLock()
-        self._by_tag: Dict[str, _Consumer] = {}
+        self._by_tag: Dict[str, Consumer] = {}
         self._unsettled: Dict[str, Lease] = {}  # by tag, oldest first
         self._recalled: List[str] = []  # queues whose tasks the keeper has taken back, until it confirms that
         self._prefetch = 0
@@ -196,7 +194,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         if lasts:
             self.routes.warn_of_bindings(queue)
         notices.warn_of_unused("consumer argument", options.get("arguments") or (), f"queue {queue}")
-        self._by_tag[consumer_tag] = _Consumer(self.name(queue), no_ack, callback)
+        self._by_tag[consumer_tag] = Consumer(no_ack, callback, self.name(queue))
         unprefixed = queue_name(queue) if lasts and self.connection.broker.prefix else ""
         keeper = self._keeper()
         self.report_slots()
@@ -221,7 +219,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
                                            lease_duration=duration(self.connection.broker.lease))
         keeper = self._keeper()  # first, because its start can outlast a short lease
         while True:
-            began = revoke_keys.now()
+            began = tickets.now()
             with self._errors(f"take a message from queue {queue}"):
                 tasks = self.connection.fila.call(request).tasks
             if not tasks:
@@ -240,12 +238,12 @@ class Channel(virtual.Channel):  # type: ignore[misc]
 
     def basic_reject(self, delivery_tag: str, requeue: bool = False) -> None:
         if not requeue:
-            return self._settle(delivery_tag, link.REJECT, "Celery has rejected it; see the worker's log")
+            return self._settle(delivery_tag, link.REJECT, link.REJECTED)
         lease = self._unsettled.get(delivery_tag)
         self._settle(delivery_tag, link.REQUEUE, REQUEUED)
         if lease and not self._serves_worker():
             # The program's next call must find the message. The keeper does the same, and insists if this fails.
-            lease.decide(link.REQUEUE, REQUEUED, self.connection.broker)
+            lease.decide(link.REQUEUE, REQUEUED)
             with self._errors(f"requeue a message in queue {lease.queue}"):
                 self.connection.fila.call(settlement([lease]))
 
@@ -275,11 +273,11 @@ class Channel(virtual.Channel):  # type: ignore[misc]
                 self._is_reading = False
         elif kind == link.CANCEL:
             self._recalled.remove(*task)
-        elif kind == health.STUCK:
+        elif kind == link.STUCK:
             health.report_failure(*task)
             exit_soon()  # even a cold shutdown waits for threads
             raise WorkerTerminate(1)
-        return bool(kind != health.BEAT and self._serves_worker())
+        return bool(kind != link.BEAT and self._serves_worker())
 
     def close(self) -> None:
         if self.link and not self.link.inherited:
@@ -287,9 +285,6 @@ class Channel(virtual.Channel):  # type: ignore[misc]
                 worker.perform_pending_operations()
             for tag in list(self._by_tag):  # or the keeper would take the returned tasks again
                 self._cancel(tag)
-            for tag, lease in list(self._unsettled.items()):  # the keeper returns the others as not begun
-                if lease.has_begun():
-                    self._settle(tag, link.REQUEUE, "its consumer has stopped")
             self.connection.unwatch(self.link)
             self.link.ack_seconds = _ack_seconds() if self.count_slots else 0.0
             self.link.close()
@@ -313,6 +308,23 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             with contextlib.suppress(exceptions.ConnectionError):
                 self._settle(tag, verdict, delay=delay)
 
+    def forbid_retry(self, tag: str) -> None:
+        """For a task that runs. Any thread can call it."""
+        if keeper := self.link:
+            keeper.send(link.ONCE, tag)
+
+    def finish(self, message: Any, verdict: str, reason: str, stack_trace: str) -> None:
+        """Any thread can call it. A task can outlast its keeper, and its ack then still counts."""
+        lease, settings = message.fila_lease, message.fila_broker.settings
+        try:
+            self._settle(lease.tag, verdict, reason, stack_trace)
+        except exceptions.ConnectionError:
+            lease.decide(verdict, reason, stack_trace)
+            try:
+                broadcast_lines.call(settings, settlement([lease]), settings.timeout)
+            except errors.Error as error:
+                log.error("task %s in queue %s has ended, but stays leased: %s", lease.task_id, lease.queue, error)
+
     def report_slots(self) -> None:
         """Sends nothing if the pool is full, and the keeper knows that. Any thread can call it."""
         with self._reporting:
@@ -333,25 +345,25 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             raise calls.Unreachable(f"Fila could not {what}: the channel is closed")
         return calls.kombu_errors(what, self.connection.broker)
 
-    def _keeper(self) -> WatchedLink:
+    def _keeper(self) -> Link:
         if not self.link or self.link.inherited:
-            if health.is_worker and WatchedLink.failed_starts >= health.FAILED_STARTS_MOST:
+            if health.is_worker and Link.failed_starts >= health.FAILED_STARTS_MOST:
                 health.report_failure("the process that keeps its leases can't start")
                 raise WorkerShutdown(1)
             self._unsettled, self._recalled = {}, []  # those of the process that forked this one
-            self.link = WatchedLink(dataclasses.replace(self.connection.broker, of_worker=health.is_worker))
+            self.link = Link(dataclasses.replace(self.connection.broker, of_worker=health.is_worker))
             self.link.send(link.PREFETCH, self._prefetch)
             self.connection.watch(self)
             if not health.is_worker:  # so that its start does not use up the timeout of drain_events()
                 with selectors.DefaultSelector() as selector:
                     selector.register(self.link, selectors.EVENT_READ)
-                    selector.select(health.START_SECONDS)
+                    selector.select(link.START_SECONDS)
         return self.link
 
     def _serves_worker(self) -> bool:
         return any(worker.task_consumer and worker.task_consumer.channel is self for worker in workers)
 
-    def _consumer_of(self, queue: str) -> Optional[_Consumer]:
+    def _consumer_of(self, queue: str) -> Optional[Consumer]:
         return next((consumer for consumer in self._by_tag.values() if consumer.queue == queue), None)
 
     def _settle(self, tag: str, verdict: str, reason: str = "", stack_trace: str = "", delay: float = 0.0) -> None:
@@ -365,27 +377,34 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def _deliver(self, fields: Tuple[Any, ...], ticket: Optional[Tuple[int, int]], payload: bytes) -> bool:
         """Whether a consumer has got it."""
         lease = Lease(*fields)
-        lease.ticket = Ticket(*ticket) if ticket else None
+        lease.ticket = tickets.Ticket(*ticket) if ticket else None
         consumer = self._consumer_of(lease.queue)
         if not consumer or lease.queue in self._recalled:
             return False
         if not (message := self._message(lease, payload, no_ack=consumer.no_ack)):
             return False
-        try:
-            if lease.standing and health.is_worker and not consumer.no_ack:
-                _note_standing(message, lease.standing)
-            consumer.callback(message)
-            if lease.ticket and not lease.is_gated:
-                lease.ticket.use()
-        except Exception as error:
-            # Celery trusts the shape of a message. One without an id would end this worker, and then every other one.
-            if not self._serves_worker() or isinstance(error, (MemoryError, *self.connection.connection_errors)):
-                raise
-            log.exception("task %s in queue %s is now a dead letter, because Celery failed to read it",
-                          lease.task_id, lease.queue)
+        if lease.standing and health.is_worker and not consumer.no_ack:
+            _note_standing(message, lease.standing)
+        if lease.ticket:
+            lease.ticket.note(tickets.READING)
+        if error := self._hand_over(message, consumer):
+            log.error("task %s in queue %s is now a dead letter, because Celery failed to read it", lease.task_id,
+                      lease.queue, exc_info=error)
             reason = f"Celery failed to read it: {type(error).__name__}"
             self._settle(lease.tag, link.REJECT, reason, stack_trace_of(error))
+        elif lease.ticket and lease.ticket.kind() == tickets.READING:  # no gate decides when it begins
+            lease.ticket.use()
         return True
+
+    def _hand_over(self, message: Any, consumer: Consumer) -> Optional[Exception]:
+        """Celery trusts the shape of a message. One without an id would end this worker, and then every other one."""
+        try:
+            consumer.callback(message)
+        except Exception as error:
+            if not self._serves_worker() or isinstance(error, (MemoryError, *self.connection.connection_errors)):
+                raise
+            return error
+        return None
 
     def _message(self, lease: Lease, payload: bytes, *, no_ack: bool) -> Any:
         """None for a task that the keeper no longer holds, or that something else has put into the queue."""
@@ -400,6 +419,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             self._settle(lease.tag, link.ACK)
         else:
             self._unsettled[lease.tag] = message.fila_lease = lease
+            message.fila_broker = self.connection.broker
         return message
 
 

@@ -1,14 +1,13 @@
 """A worker begins a task only if it still has the lease, and the cluster has just said that it is not revoked.
 
 The keeper asks for each task that it takes. If the task then waits in the worker, the gate asks again, because the
-worker can miss Celery's broadcast, or be too busy to read it. Without an answer, the task goes on waiting. But one
-that must start at once or is already in the pool runs, because losing a task is worse than running a revoked one.
+worker can miss Celery's broadcast, or be too busy to read it. Without an answer, the task goes on waiting, or back to
+its queue if it can't wait. A worker that is cut off could not say that the task has begun, so it might run twice.
 """
 
 from __future__ import annotations
 
 import contextlib
-import enum
 import functools
 import itertools
 import math
@@ -25,19 +24,13 @@ from fila import _clock, _policy, errors
 from fila._celery import slots
 from fila._celery.channel import Channel, lease_of
 from fila._celery.link import log
-from fila._celery.revoke_keys import CHECK_SECONDS, FRESH_SECONDS, SINCE, Standing, ask, key_of
+from fila._celery.revoke_keys import CHECK_SECONDS, SINCE, Standing, ask, key_of
 from fila._celery.turns import ENDED, REVOKED, ChildTurn, Turn
 
 CHECK_TASKS = 200
 RETRY_SECONDS = 0.5
 PATIENCE_SECONDS_MOST = 4.0  # for one check, which can block the worker's loop
 _POOLS_WITH_A_LINE = {"thread", "gevent", "eventlet"}  # tasks wait inside them, and run in the worker's own process
-
-
-class _Verdict(enum.Enum):
-    BEGIN = enum.auto()
-    SKIP = enum.auto()  # it is revoked, or its lease has ended
-    WAIT = enum.auto()
 
 
 class Gate(bootsteps.Step):  # type: ignore[misc]
@@ -59,34 +52,25 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
             self._child_begins = self._forks and not pool.options.get("max_memory_per_child")
             self._apply, pool.apply_async = pool.apply_async, self._apply_async
 
-    def _apply_async(self, target: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
+    def _apply_async(self, target: Any, *arguments: Any, **options: Any) -> Any:
         if "prefork" not in self._kinds:
             self._report()  # a task from a timer or a broadcast takes a slot too
         request = getattr(options.get("accept_callback"), "__self__", None)
-        if not isinstance(request, Request) or not isinstance(channel := request.message.channel, Channel):
+        if not isinstance(request, Request) or not isinstance(request.message.channel, Channel):
             return self._apply(target, *arguments, **options)
         lease, has_line = lease_of(request), bool(self._kinds & _POOLS_WITH_A_LINE)
-        verdict = _Verdict.BEGIN if has_line else self._verdict(request, in_pool=False)
-        if verdict is _Verdict.BEGIN:
-            if has_line or "solo" in self._kinds:
-                send_acks = self._consumer.perform_pending_operations  # a full pool of greenlets blocks Celery's loop
-                turn = Turn(request, lambda: not has_line or self._verdict(request, in_pool=True) is _Verdict.BEGIN,
-                            target, options["callback"], send_acks, self._report)
-                if "gevent" in self._kinds:  # its own limit would include the wait for the verdict
-                    turn.time_limit, options["timeout"] = options["timeout"] or self._pool.timeout, 0
-                target, options["accept_callback"], options["callback"] = turn.run, turn.accept, turn.report
-            elif "prefork" in self._kinds and lease and lease.ticket:
-                options["callback"] = functools.partial(self._on_result_of_child, request, options["callback"])
-                options["error_callback"] = functools.partial(_on_error_of_child, request, options["error_callback"])
-                ticket = lease.ticket if self._forks else None
-                return self._apply(ChildTurn(channel.connection.broker, ticket, lease.standing, target),
-                                   *arguments, **options)
-            return self._apply(target, *arguments, **options)
-        if verdict is _Verdict.SKIP:
-            self._free_place()
-        else:
-            self._consumer.timer.call_after(RETRY_SECONDS, self._try_again, (request,))
-        return None
+        if not has_line and not self._may_begin(request, in_pool=False):
+            return None
+        if has_line or "solo" in self._kinds:
+            turn = Turn(request, lambda: not has_line or self._may_begin(request, in_pool=True), target,
+                        options["callback"], self._report)
+            if "gevent" in self._kinds:  # its own limit would include the check
+                turn.time_limit, options["timeout"] = options["timeout"] or self._pool.timeout, 0
+            target, options["accept_callback"], options["callback"] = turn.run, turn.accept, turn.report
+        elif "prefork" in self._kinds and lease and lease.ticket:
+            options["callback"] = functools.partial(self._on_result_of_child, request, options["callback"])
+            target = ChildTurn(request.message, target, shares_tickets=self._forks)
+        return self._apply(target, *arguments, **options)
 
     def _free_place(self) -> None:
         """Celery then offers the next task, which may be skipped too. A long run of those must not recurse."""
@@ -120,56 +104,49 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
             except TaskRevokedError:
                 self._free_place()
 
-    def _verdict(self, request: Any, *, in_pool: bool) -> _Verdict:
+    def _may_begin(self, request: Any, *, in_pool: bool) -> bool:
+        """If not, the task goes back to its queue, is discarded, or tries again later."""
         lease, channel, tag = lease_of(request), request.message.channel, request.message.delivery_tag
         if not lease or not lease.ticket:  # a broadcast
-            return _Verdict.BEGIN
+            return True
         ticket, standing = lease.ticket, lease.standing
         if in_pool and self._consumer.controller.blueprint.state != bootsteps.RUN:
             ticket.cancel()  # a pool that stops would first run all tasks in its line
         can_wait = not in_pool and lease.patience > _policy.URGENT_SECONDS
         if standing and not standing.is_fresh() and (ticket.is_valid() if can_wait else ticket.use()):
-            if not self._ask(channel, tag, standing, can_wait=can_wait) and can_wait and channel.holds(tag):
-                return _Verdict.WAIT
+            if not self._ask(channel, tag, standing):
+                if can_wait and channel.holds(tag):
+                    self._consumer.timer.call_after(RETRY_SECONDS, self._try_again, (request,))
+                    return False
+                channel.give_back(tag)
         if not channel.holds(tag) or not (ticket.is_valid() if self._child_begins else ticket.use()):
             slots.give_back(request)
-            return _Verdict.SKIP
-        if standing and standing.is_revoked():
+        elif standing and standing.is_revoked():
             _discard(request)
-            return _Verdict.SKIP
-        return _Verdict.BEGIN
+        else:
+            return True
+        if not in_pool:
+            self._free_place()
+        return False
 
-    def _ask(self, channel: Any, tag: str, standing: Standing, *, can_wait: bool) -> bool:
+    def _ask(self, channel: Any, tag: str, standing: Standing) -> bool:
         """Whether the cluster has answered. It also asks for the tasks that come next."""
         with self._asking:
             if standing.is_fresh():
                 return True
             connection = channel.connection
-            patience, pause = (self._patience, self._patience / 2) if can_wait else (CHECK_SECONDS, FRESH_SECONDS)
-            if _clock.now() < self._failed_at + pause or not connection or not channel.holds(tag):
+            if _clock.now() < self._failed_at + self._patience / 2 or not connection or not channel.holds(tag):
                 return False
             others = (each for each in channel.standings() if each.queue == standing.queue and each is not standing)
             try:
-                ask(connection.broker, [standing, *itertools.islice(others, CHECK_TASKS)], patience)
+                ask(connection.broker, [standing, *itertools.islice(others, CHECK_TASKS)], self._patience)
             except errors.Error as error:
-                self._note_failure(error)
+                if self._patience == CHECK_SECONDS:
+                    log.warning("this worker's tasks wait until the cluster says whether they are revoked: %s", error)
+                self._patience, self._failed_at = min(2 * self._patience, PATIENCE_SECONDS_MOST), _clock.now()
                 return False
             self._patience = CHECK_SECONDS
             return True
-
-    def _note_failure(self, error: errors.Error) -> None:
-        if self._patience == CHECK_SECONDS:
-            log.warning("this worker's tasks wait until the cluster says whether they are revoked, but those that "
-                        "its pool already has run: %s", error)
-        self._patience = min(2 * self._patience, PATIENCE_SECONDS_MOST)
-        self._failed_at = _clock.now()
-
-
-def _on_error_of_child(request: Any, on_error: Callable[..., object], *arguments: Any, **options: Any) -> None:
-    """A cold shutdown cancels a task with SIGTERM. Billiard 4.3 reports the SystemExit as a failure, which Celery would
-    ack. Without an ack, the task returns when the channel closes."""
-    if request.acknowledged or not getattr(request, "_already_cancelled", False):
-        on_error(*arguments, **options)
 
 
 def _discard(request: Any) -> None:

@@ -12,19 +12,19 @@ import contextlib
 import logging
 import math
 import os
-import pickle
 import random
 import socket
-from typing import Any, Dict, List, Optional, Set, Tuple
+from typing import Any, Callable, Dict, List, Set
 
 from fila import _clock, _policy, _roster, _settings, aio
-from fila._celery import leftovers, link, overdue
+from fila._celery import broadcast_jobs, health, leftovers, link, spawn
 from fila._celery.broker import Broker
-from fila._celery.health import BEAT
-from fila._celery.leases import ABANDON, Lease, Leases
+from fila._celery.leases import Lease, Leases, insist
 from fila._celery.link import log
-from fila._celery.revoke_keys import CHECK_SECONDS, Check, now
+from fila._celery.revoke_keys import CHECK_SECONDS, note_answer, question
+from fila._celery.tickets import now
 from fila._celery.window import Window
+from fila._frames import await_frame, frame
 from fila._ids import new_id
 from fila._worker_info import worker_info
 from fila.errors import Error
@@ -32,8 +32,7 @@ from fila.tasks import duration
 from fila.v1 import queue_pb2
 
 WAIT_SECONDS = 5.0  # at an empty queue
-RETRY_SECONDS, REFUSED_SECONDS = 0.5, 5.0
-WAKE_SECONDS_FIRST, WAKE_SECONDS_MOST = 0.002, 0.1
+REFUSED_SECONDS = 5.0
 VOTERS_SECONDS = 1.0  # between two looks for new voters
 BEATS = 6  # in the time that the worker waits for one
 UNREAD_BYTES_MOST = 1 << 20  # beyond this, the worker gets no more log records
@@ -48,15 +47,15 @@ class Keeper:
         self._info = worker_info("fila-celery")
         self._writer = writer
         self._client = aio.Client._of(broker.settings)
-        self._leases = Leases(self._client, broker, name, self._info)
+        self._leases = Leases(self._client, name, self._info)
         self._window = Window(self._leases, self._write)
+        self._passed_on: Dict[int, Callable[..., None]] = {
+            link.SETTLE: self._window.settle, link.ONCE: self._window.forbid_retry, link.HOLD: self._window.hold,
+            link.SLOTS: self._window.set_credit, link.PREFETCH: self._window.set_limit, link.VOTERS: _roster.share}
         self._fetchers: Dict[str, "asyncio.Task[None]"] = {}  # by queue
-        self._cancelled: Set["asyncio.Task[None]"] = set()  # fetchers that still look for tasks to give back
         self._jobs: Set["asyncio.Task[None]"] = set()
         self._turn = asyncio.Lock()  # first come, first served, so queues with a backlog take turns
         self._in_line = 0  # for the turn
-        self._active_at = 0.0
-        self._wake: Optional[asyncio.TimerHandle] = None
 
     async def run(self, reader: asyncio.StreamReader) -> None:
         """Until the worker has closed the channel, or has died."""
@@ -64,33 +63,25 @@ class Keeper:
         self._start(self._keep_beating())
         self._start(self._report_voters())
         if self._broker.stuck and self._broker.of_worker:
-            self._start(overdue.watch(self._broker.stuck, self._window.is_overdue, self._may_end, self._write))
+            self._start(health.watch_worker(self._broker.stuck, self._window.is_overdue, self._tasks_wait, self._write))
         try:
-            while (message := await _receive(reader))[0] != link.CLOSE:
+            while (message := await await_frame(reader))[0] != link.CLOSE:
                 self._obey(*message)
-                self._note_activity()
-            await self._stop(link.UNBEGUN, _policy.TIDY_UP_SECONDS, *message[1:])
+            await self._stop(_policy.TIDY_UP_SECONDS, *message[1:])
         except (EOFError, OSError):
-            # A nack would use up the attempts of all tasks beside the one that kills the worker. After expired leases,
-            # the cluster keeps them apart.
-            await self._stop(ABANDON if self._broker.count_requeues else link.REQUEUE, math.inf)
+            await self._stop(math.inf, has_died=True)
 
-    async def _stop(self, verdict: str, tidy_up_seconds: float, ack_seconds: float = 0.0) -> None:
-        """Beyond `tidy_up_seconds`, it waits only for acks, and for the verdicts of begun tasks that it still has."""
+    async def _stop(self, tidy_up_seconds: float, ack_seconds: float = 0.0, *, has_died: bool = False) -> None:
+        """Beyond `tidy_up_seconds`, it waits only for the verdicts of tasks that have run."""
         began, timeout = now(), self._broker.settings.timeout
         self._window.shed(lambda _: True)
         for queue in list(self._fetchers):
             self._cancel(queue)
-        for tag, lease in list(self._window.delivered.items()):
-            # A message can also kill the worker that only reads it, so ABANDON spares none.
-            is_spared = verdict == link.REQUEUE and not lease.has_begun()
-            self._window.settle(tag, link.UNBEGUN if is_spared else verdict, "its Celery worker has died")
-        returning = self._start(self._all_returned())
-        patience = {link.ACK: max(timeout, ack_seconds), link.REJECT: timeout, link.REQUEUE: timeout}
+        self._window.settle_rest(has_died=has_died)
+        returning = self._start(self._leases.all_settled())
         until = began + min(timeout, tidy_up_seconds)
         while not returning.done():
-            owed = max((patience.get(lease.verdict, 0.0) for lease in self._leases.held
-                        if not lease.lost or lease.verdict == link.ACK), default=0.0)
+            owed = max((max(timeout, ack_seconds) for lease in self._leases.held if lease.is_owed()), default=0.0)
             until = max(until, min(began + owed, now() + tidy_up_seconds))
             if now() >= until:
                 break
@@ -102,21 +93,12 @@ class Keeper:
 
     async def _flush(self, request_id: str) -> None:
         with contextlib.suppress(asyncio.TimeoutError):  # the verdicts are still repeated
-            await asyncio.wait_for(self._all_returned(), self._broker.settings.timeout)
-        self._write(link.frame(link.FLUSH, request_id))
-
-    async def _all_returned(self) -> None:
-        if self._cancelled:
-            await asyncio.wait(self._cancelled)
-        await self._leases.all_settled()
+            await asyncio.wait_for(self._leases.all_settled(), self._broker.settings.timeout)
+        self._write(frame(link.FLUSH, request_id))
 
     def _obey(self, kind: int, *arguments: Any) -> None:
-        if kind == link.SETTLE:
-            self._window.settle(*arguments)
-        elif kind == link.SLOTS:
-            self._window.set_credit(*arguments)
-        elif kind == link.PREFETCH:
-            self._window.set_limit(*arguments)
+        if kind in self._passed_on:
+            self._passed_on[kind](*arguments)
         elif kind == link.CONSUME and arguments[0] not in self._fetchers:
             self._fetchers[arguments[0]] = self._start(self._consume(*arguments))
         elif kind == link.CANCEL:
@@ -125,12 +107,7 @@ class Keeper:
         elif kind == link.FLUSH:
             self._start(self._flush(*arguments))
         elif kind == link.WAKE:
-            self._write(link.frame(link.WAKE) * arguments[0])
-        elif kind == link.VOTERS:
-            _roster.share(*arguments)
-        elif kind == link.HOLD:
-            lease = self._leases.hold(*arguments)
-            self._window.delivered[lease.tag] = lease
+            self._write(frame(link.WAKE) * arguments[0])
 
     def _start(self, work: Any) -> "asyncio.Task[None]":
         job = asyncio.create_task(work)
@@ -143,21 +120,18 @@ class Keeper:
         if queue in self._fetchers:
             fetcher = self._fetchers.pop(queue)
             fetcher.cancel()
-            self._cancelled.add(fetcher)
-            fetcher.add_done_callback(self._cancelled.discard)
             self._leases.return_after(queue, fetcher)
             self._window.shed(lambda lease: lease.queue == queue)
 
-    async def _may_end(self) -> bool:
-        """Whether ending the worker would lose no task, or other tasks wait. It has no permission to count them."""
-        if self._window.can_repeat_all() or not all(lease.has_begun() for lease in self._window.delivered.values()):
-            return True
-        return any([await self._take_and_return(self._request(queue, 1)) for queue in list(self._fetchers)])
+    async def _tasks_wait(self) -> bool:
+        """It has no permission to count them."""
+        return (not all(lease.has_begun() for lease in self._window.delivered.values())
+                or any([await self._take_and_return(self._request(queue, 1)) for queue in list(self._fetchers)]))
 
     async def _keep_beating(self) -> None:
         while True:
             if not self._writer.transport.get_write_buffer_size():
-                self._write(link.frame(BEAT))
+                self._write(frame(link.BEAT))
             await asyncio.sleep(self._broker.stuck / BEATS or math.inf)
 
     async def _report_voters(self) -> None:
@@ -166,7 +140,7 @@ class Keeper:
         while True:
             await asyncio.sleep(VOTERS_SECONDS)
             if (roster := _roster.shared(servers)) != reported:
-                self._write(link.frame(link.VOTERS, servers, roster))
+                self._write(frame(link.VOTERS, servers, roster))
                 reported = roster
 
     async def _consume(self, queue: str, unprefixed: str = "") -> None:
@@ -206,17 +180,20 @@ class Keeper:
                                         lease_duration=duration(self._broker.lease), request_id=new_id(), **more)
 
     async def _fetch(self, queue: str, count: int, wait: float) -> int:
-        """How many tasks it got. It repeats the same request, which returns the tasks of a lost answer."""
+        """How many tasks it got. It repeats the same request, which returns the tasks of a lost answer.
+
+        After a long wait, only an extension shows that the leases are still alive."""
         await self._leases.returned(queue)
         self._window.overtaken.discard(queue)
         request, began = self._request(queue, count, wait=duration(wait), prefetch=self._window.prefetch(count)), now()
         try:
-            tasks = (await self._insist(request)).tasks
+            tasks = (await insist(lambda: self._dequeue(request), f"no tasks from queue {queue}")).tasks
         except asyncio.CancelledError:
             await self._take_and_return(request)  # it may have leased tasks, and repeating it shows which
             raise
         leases = [self._leases.hold(Lease.of(task, self._broker, began)) for task in tasks]
         try:
+            await self._leases.extend_all(each for each in leases if each.ends_at < now() + each.seconds / 3)
             await self._check(leases)
         except asyncio.CancelledError:
             self._window.give_back(leases)
@@ -224,26 +201,14 @@ class Keeper:
         # A node ends the wait early if a last attempt is next, and would be prefetched.
         needs_slot = tasks[-1].last_attempt if tasks else request.prefetch > 0 and now() < began + wait / 2
         self._window.add(queue, [(lease, task.payload) for lease, task in zip(leases, tasks)], needs_slot=needs_slot)
-        if tasks:
-            self._note_activity()
         return len(tasks)
 
     async def _check(self, leases: List[Lease]) -> None:
         """Which are revoked. If the cluster does not say that in time, the worker's gate asks again."""
         if standings := [lease.standing for lease in leases if lease.standing]:
-            check, client = Check(self._broker, standings), self._client
+            steps = self._client._calls.call(question(self._broker, standings), timeout=CHECK_SECONDS)
             with contextlib.suppress(Error):
-                check.answered(await client._carry_out(client._calls.call(check.request, timeout=CHECK_SECONDS)))
-
-    async def _insist(self, request: queue_pb2.DequeueRequest) -> Any:
-        while True:
-            try:
-                return await self._dequeue(request)
-            except Error as error:
-                if not error.temporary:
-                    raise
-                log.warning("no tasks from queue %s, trying again: %s", request.queue, error)
-                await asyncio.sleep(RETRY_SECONDS)
+                note_answer(standings, now(), await self._client._carry_out(steps))
 
     async def _dequeue(self, request: queue_pb2.DequeueRequest) -> Any:
         steps = self._client._calls.timed_call(request, is_held=lambda: self._leases.is_late(request.queue))
@@ -262,27 +227,6 @@ class Keeper:
         if not self._writer.is_closing():
             self._writer.write(data)
 
-    def _note_activity(self) -> None:
-        self._active_at = _clock.now()
-        loop = asyncio.get_running_loop()
-        if self._wake is None or self._wake.when() > loop.time() + 2 * WAKE_SECONDS_FIRST:
-            if self._wake:
-                self._wake.cancel()
-            self._wake = loop.call_later(WAKE_SECONDS_FIRST, self._wake_worker)
-
-    def _wake_worker(self) -> None:
-        """The threads and gevent pools leave their acks for Celery's loop without waking it, and it sleeps for seconds.
-
-        So a silent worker that has tasks is woken, less often the longer it is silent.
-        """
-        self._wake = None
-        if self._window.delivered:
-            silence = _clock.now() - self._active_at
-            if silence >= WAKE_SECONDS_FIRST and not self._writer.transport.get_write_buffer_size():
-                self._write(link.frame(link.WAKE))
-            pause = min(max(silence, WAKE_SECONDS_FIRST), WAKE_SECONDS_MOST)
-            self._wake = asyncio.get_running_loop().call_later(pause, self._wake_worker)
-
 
 class _LogToWorker(logging.Handler):
     def __init__(self, writer: asyncio.StreamWriter) -> None:
@@ -291,7 +235,7 @@ class _LogToWorker(logging.Handler):
 
     def emit(self, record: logging.LogRecord) -> None:
         if not self._writer.is_closing() and self._writer.transport.get_write_buffer_size() < UNREAD_BYTES_MOST:
-            self._writer.write(link.frame(link.LOG, record.levelno, self.format(record)))
+            self._writer.write(frame(link.LOG, record.levelno, self.format(record)))
 
 
 def _exit_if_failed(job: "asyncio.Task[None]") -> None:
@@ -301,22 +245,17 @@ def _exit_if_failed(job: "asyncio.Task[None]") -> None:
         os._exit(1)
 
 
-async def _receive(reader: asyncio.StreamReader) -> Tuple[Any, ...]:
-    size = int.from_bytes(await reader.readexactly(link.LENGTH_BYTES), "big")
-    message: Tuple[Any, ...] = pickle.loads(await reader.readexactly(size))
-    return message
-
-
 async def _serve() -> None:
     reader, writer = await asyncio.open_unix_connection(sock=socket.socket(fileno=0))
     logging.getLogger("fila").addHandler(_LogToWorker(writer))
     with contextlib.suppress(EOFError):
-        broker, files, name = await _receive(reader)
+        broker, files, name = await await_frame(reader)
         _settings.files.update(files)
         await Keeper(broker, name, writer).run(reader)
     os._exit(0)
 
 
 def serve() -> None:
-    """The keeper's main function. Its standard input is the socket to the worker."""
+    """The process's main function: the keeper on the main thread, and each job for broadcasts on another."""
+    spawn.take_jobs(broadcast_jobs.start)
     asyncio.run(_serve())

@@ -11,6 +11,7 @@ import contextlib
 from typing import Any, Set
 
 from fila import aio, errors
+from fila._celery import calls
 from fila._celery.link import log
 from fila.client import Client
 from fila.v1 import admin_pb2, queue_pb2
@@ -27,9 +28,8 @@ def look_once(client: Client, queue: str, unprefixed: str) -> None:
     """For a producer. It says nothing without the permission to count tasks."""
     if queue not in _seen and len(_seen) < QUEUES_MOST:
         _seen.add(queue)
-        request = admin_pb2.GetQueueStatsRequest(queue=unprefixed)
         with contextlib.suppress(errors.Error):
-            stats = client._carry_out(client._calls.call(request, timeout=PRODUCER_SECONDS))
+            stats = calls.call(client, admin_pb2.GetQueueStatsRequest(queue=unprefixed), PRODUCER_SECONDS)
             _report(queue, unprefixed, _unfinished(stats))
 
 

@@ -1,11 +1,11 @@
 """The worker's end of its keeper process, and what the two say to each other.
 
-Each frame is a length and a pickled tuple. The worker's first one is (broker, the files it has read, its name). Then:
+The worker's first frame is (broker, the files it has read, its name). Then:
 
     to the keeper    (CONSUME, queue, its name without the prefix)  (CANCEL, queue, tags seen)  (PREFETCH, count)
-                     (SLOTS, credit, slots)  (SETTLE, tag, verdict, reason, stack trace, delay, those two)
+                     (SLOTS, credit, slots)  (ONCE, tag)  (SETTLE, tag, verdict, reason, stack trace, delay, those two)
                      (CLOSE, ack seconds)  (FLUSH, id)  (WAKE, how often)  (VOTERS, servers, roster)  (HOLD, lease)
-    to the worker    (TASK, the lease's fields, ticket, payload)
+    to the worker    (TASK, the lease's fields, ticket, payload)  (BEAT,)  (STUCK, why)
                      (CANCEL, queue)  (LOG, level, text)  (WAKE,)  (FLUSH, id)  (VOTERS, servers, roster)
 
 A worker's credit is its free slots plus all TASK frames that it has read, so it also holds for tasks on their way.
@@ -17,46 +17,35 @@ import collections
 import contextlib
 import logging
 import os
-import pickle
 import threading
 import weakref
-from typing import Any, Tuple
 
-from fila import _roster, _settings
+from fila import _clock, _roster, _settings
 from fila._celery import spawn
 from fila._celery.broker import Broker
 from fila._child import EXIT_SECONDS
+from fila._frames import Frame, frame, read_frame
 from fila._ids import new_id
 from fila._worker_info import host
 
-CONSUME, CANCEL, PREFETCH, HOLD, SETTLE, CLOSE, TASK, LOG, WAKE, FLUSH, VOTERS, SLOTS = range(12)
+CONSUME, CANCEL, PREFETCH, HOLD, SETTLE, CLOSE, TASK, LOG, WAKE, FLUSH, VOTERS, SLOTS, ONCE, BEAT, STUCK = range(15)
 ACK, REJECT, REQUEUE, UNBEGUN, SNOOZE = "ack", "reject", "requeue", "unbegun", "snooze"  # verdicts
-LENGTH_BYTES = 4
+RETRY, FAIL = "retry", "fail"  # after the queue's backoff; a REJECT after Celery has recorded the failure
+REJECTED = "Celery has rejected it; see the worker's log"
+LOOK_SECONDS = 1.0  # between two looks at the keeper
+START_SECONDS = 30.0  # that a keeper has to start, on top of `stuck`
 
 log = logging.getLogger("fila.celery")
 _links: "weakref.WeakSet[Link]" = weakref.WeakSet()
 
 
-def frame(*message: object) -> bytes:
-    data = pickle.dumps(message)
-    return len(data).to_bytes(LENGTH_BYTES, "big") + data
-
-
-def read_frame(source: Any) -> Tuple[Any, ...]:
-    """From a socket, and no further. Raises EOFError or OSError if the other side has ended."""
-    def read(size: int) -> bytearray:
-        data = bytearray()
-        while len(data) < size:
-            if not (part := source.recv(size - len(data))):
-                raise EOFError
-            data += part
-        return data
-
-    return tuple(pickle.loads(read(int.from_bytes(read(LENGTH_BYTES), "big"))))
-
-
 class Link:
-    """Starts a keeper. Any thread can send, and one can receive. It has no thread, so the worker can fork safely."""
+    """Starts a keeper. Any thread can send, and one can receive. It has no thread, so the worker can fork safely.
+
+    It kills a keeper that hangs (health.py). Then receive() reports its end.
+    """
+
+    failed_starts = 0  # keepers in a row that have ended without a word
 
     def __init__(self, broker: Broker) -> None:
         self.inherited = False  # this is a forked child, and the keeper belongs to its parent
@@ -65,7 +54,9 @@ class Link:
         self._close_seconds = broker.settings.timeout + EXIT_SECONDS  # the keeper first settles its last tasks
         self._sending = threading.RLock()  # Celery's signal handlers send too
         self._receiving = threading.RLock()  # a program may cancel a consumer from another thread
-        self._postponed: "collections.deque[Tuple[Any, ...]]" = collections.deque()  # frames that flush() has read
+        self._postponed: "collections.deque[Frame]" = collections.deque()  # frames that flush() has read
+        self._stuck, self._heard = broker.stuck, False
+        self._silence, self._looked_at = -START_SECONDS, _clock.now()
         self._socket, self._process = spawn.keeper(shared=broker.of_worker)
         _links.add(self)
         self.send(broker, _settings.files, f"celery-{os.getpid()}@{host()}")
@@ -76,10 +67,21 @@ class Link:
         return self._socket.fileno()
 
     def send(self, *message: object) -> None:
-        with self._sending, contextlib.suppress(OSError):  # receive() reports that the keeper has ended
-            self._socket.sendall(frame(*message))
+        with self._sending:
+            try:
+                self._socket.sendall(frame(*message))
+            except OSError:  # a keeper that hangs stops reading, and half a frame may have gone out
+                self._process.kill()
 
-    def receive(self) -> Tuple[Any, ...]:
+    def look(self) -> None:
+        """Call it every LOOK_SECONDS. Longer gaps don't count: the worker was not listening either."""
+        before, self._looked_at = self._looked_at, _clock.now()
+        self._silence += min(self._looked_at - before, 2 * LOOK_SECONDS)
+        if 0 < self._stuck < self._silence:
+            log.error("the process that keeps the leases of this worker hangs, so it is replaced")
+            self._process.kill()
+
+    def receive(self) -> Frame:
         """The next frame. Raises EOFError or OSError if the keeper has ended."""
         with self._receiving:
             message = self._next_frame()
@@ -97,6 +99,7 @@ class Link:
         with self._receiving, contextlib.suppress(EOFError, OSError):  # receive() reports that the keeper has ended
             if self.inherited or self._in_frame:
                 return
+            self._socket.settimeout(self._stuck or None)  # it may hang as it starts
             request = FLUSH, new_id()
             self.send(*request)
             try:
@@ -118,11 +121,21 @@ class Link:
             while self._socket.recv(1 << 16):
                 pass
         self._process.wait()
+        self._process.kill()
+        self._process.wait()
+        Link.failed_starts += not self._heard
 
-    def _next_frame(self) -> Tuple[Any, ...]:
+    def _next_frame(self) -> Frame:
         self._in_frame = True
-        message = read_frame(self._socket)
-        self._in_frame = False
+        try:
+            message = read_frame(self._socket)
+        except (EOFError, OSError):
+            self._process.kill()
+            raise
+        self._in_frame, self._silence = False, 0.0
+        if not self._heard:
+            self._heard, Link.failed_starts = True, 0
+            self._socket.settimeout(self._stuck or None)
         if message[0] == LOG:
             log.log(message[1], "%s", message[2])
         elif message[0] == VOTERS:

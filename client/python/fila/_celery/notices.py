@@ -27,7 +27,7 @@ _INSTEAD = {
     "x-max-length": "use `fila queue update --max-tasks`",
     "x-max-length-bytes": "use `fila queue update --max-bytes`",
     "x-max-priority": "priorities above 9 count as 9",
-    "x-delivery-limit": "use the option count_requeues and `fila queue update --max-attempts`",
+    "x-delivery-limit": "use `fila queue update --max-attempts`",
     "x-dead-letter-exchange": "`fila dlq list` shows a queue's dead letters",
     "x-queue-type": "every queue is replicated",
 }

@@ -6,26 +6,21 @@ import dataclasses
 import hashlib
 import math
 import re
-import time
 from typing import Any, Mapping, Optional, Sequence
 
 from celery import _state
 
 from fila._celery import broadcast_lines
 from fila._celery.broker import Broker
+from fila._celery.tickets import now
 from fila.v1 import queue_pb2
 
 HEADER = "fila-revoke-key"
 SINCE = "fila_since"  # a property of messages: Standing.since, which a task's retries and successors inherit
 FRESH_SECONDS = 0.5  # a worker trusts a check for this long, so revoke() waits that long if a worker has the task
-CHECK_SECONDS = 1.0  # that a task in a pool waits for the answer, before it runs without one
+CHECK_SECONDS = 1.0  # that a task in a pool waits for the answer, before it goes back to its queue
 REUSE_SECONDS = 3 * 3600.0  # after a revoke, its id is free for new work, as in Celery
 _PLAIN_KEY = re.compile(r"[ -~]{1,128}")
-
-
-def now() -> float:
-    """The same clock in a worker and its keeper."""
-    return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
 def scope_of(broker: Broker) -> str:
@@ -89,24 +84,18 @@ class Standing:
         return now() < self.checked_at + FRESH_SECONDS
 
 
-class Check:
-    """One CheckRevoked, for up to 1,000 tasks of one queue."""
+def question(broker: Broker, standings: Sequence[Standing]) -> queue_pb2.CheckRevokedRequest:
+    """For up to 1,000 tasks of one queue."""
+    tasks = [queue_pb2.RevocableTask(task_id=each.task_id, key=each.key) for each in standings]
+    return queue_pb2.CheckRevokedRequest(queue=standings[0].queue, scope=scope_of(broker), tasks=tasks)
 
-    def __init__(self, broker: Broker, standings: Sequence[Standing]) -> None:
-        self._standings = standings
-        self._began = now()
-        self.request = queue_pb2.CheckRevokedRequest(queue=standings[0].queue, scope=scope_of(broker))
-        for standing in standings:
-            self.request.tasks.add(task_id=standing.task_id, key=standing.key)
 
-    def answered(self, response: queue_pb2.CheckRevokedResponse) -> None:
-        times = {task_id: moment.seconds for task_id, moment in response.revoke_times.items()}
-        for standing in self._standings:
-            standing.revoked_at = times.get(standing.task_id, standing.revoked_at)
-            standing.checked_at = self._began
+def note_answer(standings: Sequence[Standing], asked_at: float, response: queue_pb2.CheckRevokedResponse) -> None:
+    times = {task_id: moment.seconds for task_id, moment in response.revoke_times.items()}
+    for standing in standings:
+        standing.revoked_at, standing.checked_at = times.get(standing.task_id, standing.revoked_at), asked_at
 
 
 def ask(broker: Broker, standings: Sequence[Standing], seconds: float) -> None:
-    """Makes a Check from a worker or its pool, and waits for it. Raises an Error if it has no answer."""
-    check = Check(broker, standings)
-    check.answered(broadcast_lines.call(broker.settings, check.request, seconds))
+    """From a worker or its pool. Raises an Error if it has no answer."""
+    note_answer(standings, now(), broadcast_lines.call(broker.settings, question(broker, standings), seconds))

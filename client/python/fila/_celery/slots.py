@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import functools
 import time
-import weakref
 from typing import Any, Callable, Dict, Optional, Tuple
 
 from celery import bootsteps, signals
@@ -13,6 +12,7 @@ from celery.worker import state
 from celery.worker.consumer import Tasks
 
 from fila._arguments import SECONDS_MAX
+from fila._celery import outcomes, tickets
 from fila._celery.channel import Channel, lease_of
 from fila._celery.link import SNOOZE
 from fila._celery.rate_limits import Parking
@@ -34,6 +34,8 @@ class Slots(bootsteps.StartStopStep):  # type: ignore[misc]
     def start(self, consumer: Any) -> None:
         if isinstance(consumer.task_consumer.channel, Channel):
             state.reserved_requests.update(state.active_requests)  # Celery forgets these when it reconnects
+            if not getattr(consumer, "_maximum_prefetch_restored", True):  # it would wait for acks of its own
+                consumer.qos.value = consumer.initial_prefetch_count = consumer.max_prefetch_count
             self._channel = consumer.task_consumer.channel
             self._channel.count_slots, self._parkings = self._count, {}
 
@@ -115,10 +117,9 @@ def _on_received(request: Any, **_: Any) -> None:
     lease = lease_of(request)
     if not lease or request.task.Strategy != "celery.worker.strategy:default":  # another one may bypass the gate
         return
-    lease.is_gated = True
-    if request.expires:  # a copy of a returned task must not store REVOKED over another worker's result
-        expire = weakref.WeakMethod(request.maybe_expire)
-        request.maybe_expire = lambda: not lease.is_void() and expire()()  # type: ignore[misc]
+    if lease.ticket:
+        lease.ticket.note(tickets.ACKS_LATE if request.task.acks_late else tickets.ACKS_EARLY)
+    outcomes.take_over(request)
     # It is early if clocks differ, or with Celery's protocol 1. The gate skips the copy in Celery's timer.
     if request.eta and (seconds := maybe_make_aware(request.eta).timestamp() - time.time()) > lease.patience:
         request.message.channel.give_back(lease.tag, SNOOZE, min(seconds, SECONDS_MAX))

@@ -7,11 +7,10 @@ broadcasts later becomes its keeper.
 from __future__ import annotations
 
 import _socket
-import array
 import os
 import socket
 import threading
-from typing import Dict, Optional, Tuple
+from typing import Callable, Dict, Optional, Tuple
 
 from fila._celery import tickets
 from fila._child import Child, check_platform
@@ -30,17 +29,11 @@ class _Process:
         self.door, their_door = _socket.socketpair()  # not gevent's kind, which belongs to one thread
         self.door.settimeout(HAND_OVER_SECONDS)
         try:
-            _send(self.socket, their_door.fileno())
-            _send(self.socket, tickets.file_of(os.getpid()))
-            self.child = Child("fila._celery.keeper_main", theirs.fileno())
+            socket.send_fds(self.socket, [b"s"], [their_door.fileno(), tickets.file_of(os.getpid())])
+            self.child = Child("fila._celery.keeper", theirs.fileno())
         finally:
             theirs.close()
             their_door.close()
-
-    def forget(self) -> None:
-        self.door.close()
-        if not self.is_keeper:
-            self.socket.close()
 
 
 _shared: Optional[_Process] = None
@@ -61,21 +54,26 @@ def keeper(*, shared: bool) -> Tuple[socket.socket, Child]:
 def hand_over(job: _socket.socket) -> None:
     """Gives the shared process a copy of this socket. Raises OSError."""
     with _lock():
-        _send(_live().door, job.fileno())
+        socket.send_fds(_live().door, [b"s"], [job.fileno()])  # type: ignore[arg-type]
 
 
-def receive_socket(source: socket.socket) -> Optional[socket.socket]:
-    """In the keeper process. None if the parent has closed the source."""
-    _, descriptors, _, _ = socket.recv_fds(source, 1, 1)
-    if not descriptors:
-        return None
-    received = socket.socket(fileno=descriptors[0])
-    received.setblocking(True)
-    return received
+def take_jobs(start: Callable[[socket.socket], None]) -> None:
+    """In the keeper process. The door and the tickets come first on its standard input, the socket to the worker."""
+    def keep_taking(door: socket.socket) -> None:
+        while descriptors := socket.recv_fds(door, 1, 1)[1]:
+            start(_blocking(*descriptors))
+
+    worker = _blocking(0)
+    door, file_of_tickets = socket.recv_fds(worker, 1, 2)[1]
+    worker.detach()
+    tickets.attach(file_of_tickets)
+    threading.Thread(target=keep_taking, args=(_blocking(door),), daemon=True).start()
 
 
-def _send(to: _socket.socket, descriptor: int) -> None:
-    to.sendmsg([b"s"], [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", [descriptor]))])
+def _blocking(descriptor: int) -> socket.socket:
+    end = socket.socket(fileno=descriptor)
+    end.setblocking(True)
+    return end
 
 
 def _lock() -> threading.RLock:
@@ -93,7 +91,9 @@ def _live() -> _Process:
 def _forget() -> None:
     global _shared
     if _shared:
-        _shared.forget()
+        _shared.door.close()
+        if not _shared.is_keeper:
+            _shared.socket.close()
     _shared = None
 
 

@@ -15,8 +15,7 @@ from kombu.exceptions import OperationalError
 
 from fila._celery import broker
 from fila._celery.broadcast_channel import CONTROL_FAILED
-from fila._celery.health import LOOK_SECONDS
-from fila._celery.link import WAKE, log
+from fila._celery.link import LOOK_SECONDS, WAKE, log
 
 
 class Mingle(mingle.Mingle):  # type: ignore[misc]

@@ -12,12 +12,20 @@ import mmap
 import os
 import random
 import tempfile
-from typing import List, NamedTuple
+import time
+from typing import Any, List, NamedTuple
 
 TICKETS_MOST = 1 << 20  # at a time; only those in use take memory
-_BYTES = TICKETS_MOST * 2 * 8
+READING, ACKS_LATE, ACKS_EARLY = 1, 2, 3  # what the worker knows of a task
+_VALID, _USED, _DEADLINE, _KIND = range(4)  # a ticket's words; the first two hold its number
+_BYTES = 2 * TICKETS_MOST * 4 * 8  # running tasks that are acked early come on top
 
-_words = memoryview(b"")  # two for each ticket; they hold its number while it is valid, and once it is used
+_words: Any = memoryview(b"")
+
+
+def now() -> float:
+    """The same clock in a worker and its keeper."""
+    return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
 @functools.lru_cache(maxsize=None)
@@ -35,7 +43,7 @@ def file_of(process: int) -> int:
 def attach(descriptor: int) -> None:
     """A worker calls it before it forks its pool."""
     global _words
-    _words = memoryview(mmap.mmap(descriptor, _BYTES)).cast("q")
+    _words = memoryview(mmap.mmap(descriptor, _BYTES)).cast("d")
 
 
 class Ticket(NamedTuple):
@@ -45,43 +53,55 @@ class Ticket(NamedTuple):
     number: int
 
     def is_valid(self) -> bool:
-        return _words[self.word] == self.number
+        return bool(_words[self.word + _VALID] == self.number)
 
     def is_used(self) -> bool:
-        return _words[self.word + 1] == self.number
+        return bool(_words[self.word + _USED] == self.number)
+
+    def is_parked(self) -> bool:
+        return bool(_words[self.word + _USED] == -self.number)
+
+    def kind(self) -> int:
+        return int(_words[self.word + _KIND])
 
     def use(self) -> bool:
-        """Whether the task may begin. It can be repeated."""
-        if self.is_valid():
-            _words[self.word + 1] = self.number
-        return self.is_valid()
+        """Whether the task may begin. It can be repeated. After the deadline, another worker may have the task."""
+        if now() < _words[self.word + _DEADLINE]:
+            self._write(_USED, self.number)
+        return self.is_valid() and self.is_used()
 
     def cancel(self) -> bool:
         """Whether that was in time to keep the task from beginning."""
-        if self.is_valid():
-            _words[self.word] = 0
+        self._write(_VALID, 0)
         return not self.is_used()
 
     def park(self) -> None:
         """See rate_limits.py."""
-        if self.is_valid():
-            _words[self.word + 1] = -self.number
+        self._write(_USED, -self.number)
 
-    def is_parked(self) -> bool:
-        return _words[self.word + 1] == -self.number
+    def renew(self, deadline: float) -> None:
+        self._write(_DEADLINE, deadline)
+
+    def note(self, kind: int) -> None:
+        self._write(_KIND, kind)
+
+    def _write(self, offset: int, value: float) -> None:
+        if self.is_valid():
+            _words[self.word + offset] = value
 
 
 class Tickets:
     """The keeper's supply."""
 
     def __init__(self) -> None:
-        self._numbers = itertools.count(1 + random.getrandbits(62))  # unlike those of the worker's earlier keepers
-        self._new_words = itertools.count(0, 2)
+        self._numbers = itertools.count(1 + random.getrandbits(52))  # unlike those of the worker's earlier keepers
+        self._new_words = itertools.count(0, 4)
         self._free_words: List[int] = []
 
-    def issue(self) -> Ticket:
+    def issue(self, deadline: float) -> Ticket:
         ticket = Ticket(self._free_words.pop() if self._free_words else next(self._new_words), next(self._numbers))
-        _words[ticket.word] = ticket.number
+        _words[ticket.word + _DEADLINE], _words[ticket.word + _KIND] = deadline, 0
+        _words[ticket.word + _VALID] = ticket.number
         return ticket
 
     def recycle(self, ticket: Ticket) -> None:

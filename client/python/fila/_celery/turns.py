@@ -13,7 +13,6 @@ from billiard.einfo import ExceptionInfo
 from fila import errors
 from fila._celery import slots
 from fila._celery.broadcast_lines import in_worker
-from fila._celery.broker import Broker
 from fila._celery.revoke_keys import CHECK_SECONDS, Standing, ask
 from fila._celery.tickets import Ticket
 
@@ -28,9 +27,9 @@ class ChildTurn:
     process accept the task, which starts Celery's time limit and sends an early ack.
     """
 
-    def __init__(self, broker: Broker, ticket: Optional[Ticket], standing: Optional[Standing],
-                 target: Callable[..., Any]) -> None:
-        self._arguments = _pickled(broker), ticket and tuple(ticket), standing, target
+    def __init__(self, message: Any, target: Callable[..., Any], *, shares_tickets: bool) -> None:
+        ticket = tuple(message.fila_lease.ticket) if shares_tickets else None
+        self._arguments = _pickled(message.fila_broker), ticket, message.fila_lease.standing, target
 
     def __reduce__(self) -> Tuple[Any, ...]:
         return _function_in_child, self._arguments
@@ -41,8 +40,10 @@ def _function_in_child(broker: bytes, ticket: Optional[Tuple[int, int]], standin
     if in_worker() or (ticket and not Ticket(*ticket).use()):  # a pool that is terminated reads its own pipes
         return lambda *_: ENDED
     if standing and not standing.is_fresh():
-        with contextlib.suppress(errors.Error):
+        try:
             ask(pickle.loads(broker), [standing], CHECK_SECONDS)
+        except errors.Error:
+            return lambda *_: ENDED
     if standing and standing.is_revoked():
         return lambda *_: REVOKED
     return target
@@ -52,17 +53,16 @@ class Turn:
     """The three calls that a pool makes for a task, in the task's thread. They do nothing unless `may_begin` agrees."""
 
     def __init__(self, request: Any, may_begin: Callable[[], bool], target: Callable[..., Any],
-                 on_result: Callable[..., Any], on_begin: Callable[[], None], on_end: Callable[[], None]) -> None:
+                 on_result: Callable[..., Any], on_end: Callable[[], None]) -> None:
         self.time_limit: Optional[float] = None  # only under gevent
         self._request, self._may_begin, self._target = request, may_begin, target
-        self._on_result, self._on_begin, self._on_end = on_result, on_begin, on_end
+        self._on_result, self._on_end = on_result, on_end
         self._runs = False
 
     def accept(self, *arguments: Any) -> None:
         self._runs = self._may_begin()
         if self._runs:
             self._request.on_accepted(*arguments)
-            self._on_begin()
 
     def run(self, *arguments: Any, **options: Any) -> Any:
         timeout = sys.modules["gevent"].Timeout(self.time_limit) if self.time_limit else contextlib.nullcontext()
@@ -71,7 +71,8 @@ class Turn:
                 return self._target(*arguments, **options) if self._runs else None
         except BaseException as error:
             if error is timeout:
-                return ENDED
+                self._runs = False
+                return self._request.on_timeout(False, self.time_limit)
             if isinstance(error, Exception):  # the pool would report nothing
                 return ExceptionInfo()
             slots.forget(self._request)
@@ -82,9 +83,6 @@ class Turn:
         try:
             if isinstance(result, ExceptionInfo):
                 self._request.on_failure(result)
-            elif result == ENDED:
-                self._request.on_timeout(False, self.time_limit)
-                self._request.reject()  # unless it is acked, as in the prefork pool
             elif self._runs:
                 self._on_result(result)
         finally:

@@ -9,9 +9,10 @@ from collections import deque
 from typing import Callable, Container, Deque, Dict, Iterable, List, Optional, Set, Tuple
 
 from fila import _clock, _policy
-from fila._celery.leases import Lease, Leases
-from fila._celery.link import CANCEL, TASK, UNBEGUN, frame
-from fila._celery.tickets import TICKETS_MOST, Tickets
+from fila._celery import tickets
+from fila._celery.leases import ABANDON, Lease, Leases
+from fila._celery.link import CANCEL, REJECT, REQUEUE, TASK, UNBEGUN
+from fila._frames import frame
 
 PACE_SECONDS = 0.1  # the reserve has as many tasks as the worker has settled in this time
 RESERVE_LEAST, RESERVE_MOST = 10, 500  # a worker that is too slow for the least gets none
@@ -33,8 +34,8 @@ class Window:
         self.overtaken: Set[str] = set()  # queues whose running dequeue began before late tasks went back
         self._leases = leases
         self._write = write
-        self._tickets = Tickets()
-        self._limit = TICKETS_MOST
+        self._tickets = tickets.Tickets()
+        self._limit = tickets.TICKETS_MOST
         self._credit, self._slots, self._sent = math.inf, 0, 0  # see link.py
         self._reserve: Deque[Tuple[Lease, bytes]] = deque()
         # A second clock runs only as fast as the slots are busy, so that slow dequeues don't look like slow tasks.
@@ -42,31 +43,25 @@ class Window:
         self._settled_at: List[float] = []
         self._settled_at_worked: List[float] = []
         self._patience: Dict[str, Tuple[float, int]] = {}  # by queue: the least of late, and until which _sent it holds
-        self._ends_at = 0.0  # the last time limit of the settled tasks that may still run, or 0
+        self._early: Set[Lease] = set()  # running tasks that Celery has acked, so its limit no longer counts them
         self._look: Optional[asyncio.TimerHandle] = None
         self._changed = asyncio.Event()
         self._waiting: Optional[str] = None  # the queue in room()
         self._asked_pace: Dict[str, int] = {}  # for the queue that last got room, until its answer
 
     def set_limit(self, count: int) -> None:
-        self._limit = min(count or TICKETS_MOST, TICKETS_MOST)
+        self._limit = min(count or tickets.TICKETS_MOST, tickets.TICKETS_MOST)
         self._deliver()
 
     def set_credit(self, credit: float, slots: int) -> None:
         self._credit, self._slots = credit, slots
-        if credit - self._sent >= slots:  # nothing runs
-            self._ends_at = 0.0
         self._deliver()
 
     def is_overdue(self) -> bool:
-        """Whether the worker is full of tasks that have timed out. Any task that was acked early may be among them."""
+        """Whether the worker is full of tasks that have timed out."""
         ends = [lease.taken_at + lease.time_limit for lease in self.delivered.values() if lease.has_begun()]
-        is_full = self._slots > 0 and (self._sent >= self._credit or len(ends) >= self._limit)
-        return is_full and 0 < max([self._ends_at, *ends]) < _clock.now()
-
-    def can_repeat_all(self) -> bool:
-        """Whether all running tasks are delivered again if the worker ends."""
-        return sum(lease.has_begun() and not lease.last_attempt for lease in self.delivered.values()) >= self._slots
+        is_full = self._slots > 0 and (self._sent >= self._credit or len(ends) - len(self._early) >= self._limit)
+        return is_full and max(ends, default=math.inf) < _clock.now()
 
     async def room(self, queue: str) -> int:
         """Waits until it is worth taking tasks, and returns how many. For one queue at a time."""
@@ -121,12 +116,33 @@ class Window:
             if verdict == UNBEGUN and delay:
                 self.paused_until[lease.queue], delay = _clock.now() + delay, 0.0
             elif verdict != UNBEGUN and not delay:
-                self._ends_at = max(self._ends_at, lease.taken_at + lease.time_limit)
                 self._settled_at.append(_clock.now())
                 self._settled_at_worked.append(self._tick())
                 del self._settled_at[:-RESERVE_MOST], self._settled_at_worked[:-HISTORY_TASKS]
             self._leases.settle(self._remove(tag), verdict, reason, stack_trace, delay)
         self.set_credit(*credit or (self._credit, self._slots))
+
+    def hold(self, lease: Lease) -> None:
+        self.delivered[lease.tag] = self._leases.hold(lease)
+
+    def forbid_retry(self, tag: str) -> None:
+        if lease := self.delivered.get(tag):
+            self._early.add(lease)
+            self._leases.forbid_retry(lease)
+            self._deliver()
+
+    def settle_rest(self, *, has_died: bool) -> None:
+        """When the worker has ended. If it dies during a retry, that lease expires instead of being nacked, so that
+        the cluster keeps a task that kills workers apart from the others. Even reading a message can kill one."""
+        reason = f"its Celery worker {'died' if has_died else 'stopped'} while it ran"
+        for tag, lease in list(self.delivered.items()):
+            ticket = lease.ticket
+            if ticket and ticket.cancel() and not (has_died and ticket.kind() == tickets.READING):
+                self.settle(tag, UNBEGUN, "")
+            elif lease in self._early or ticket and ticket.kind() == tickets.ACKS_EARLY:
+                self.settle(tag, REJECT, reason)
+            else:
+                self.settle(tag, ABANDON if has_died and ticket and lease.attempt > 1 else REQUEUE, reason)
 
     def give_back(self, leases: Iterable[Lease]) -> None:
         for lease in leases:
@@ -167,14 +183,14 @@ class Window:
             self._look = loop.call_later(seconds, self.return_late)
 
     def _remove(self, tag: str) -> Lease:
-        lease = self.delivered.pop(tag)
+        self._early.discard(lease := self.delivered.pop(tag))
         if lease.ticket:
             self._tickets.recycle(lease.ticket)
         return lease
 
     def _deliver(self) -> None:
         frames = []
-        while self._reserve and len(self.delivered) < self._limit:
+        while self._reserve and len(self.delivered) - len(self._early) < self._limit:
             lease, payload = self._reserve.popleft()
             if lease.lost:
                 self.give_back([lease])
@@ -182,7 +198,7 @@ class Window:
             self.delivered[lease.tag] = lease
             self._sent += 1
             fields = tuple(vars(lease).values())  # plain tuples are much quicker to pickle
-            lease.ticket = self._tickets.issue() if self._credit < math.inf else None
+            lease.ticket = self._tickets.issue(lease.ends_at) if self._credit < math.inf else None
             frames.append(frame(TASK, fields, lease.ticket and tuple(lease.ticket), payload))
         self._tick()
         if frames:
@@ -191,7 +207,7 @@ class Window:
             self._changed.set()
 
     def _free(self) -> int:
-        return self._limit - len(self.delivered) - len(self._reserve)
+        return self._limit + len(self._early) - len(self.delivered) - len(self._reserve)
 
     def _free_slots(self) -> int:
         return int(min(self._free(), self._credit - self._sent - len(self._reserve)))
