@@ -224,7 +224,7 @@ def an_election_is_seen(page, cluster):
     page.wait_for("Node 3 is down", ".verdict")  # the failing queues of other tests are worse
     page.wait_for("down since ", ".nodes")
     page.wait_for("Node 2 took over", ".changes")
-    cluster.start(3)
+    page.restart(3)
     page.wait_for("node 3 leads")
 
 
@@ -250,7 +250,7 @@ def the_page_survives_its_node(page, cluster):
     page.wait_for("because node 1 does not answer", "#notice")
     cluster.fila("enqueue", "--queue", "afterwards", "hello")
     page.wait_for("afterwards", "main")
-    cluster.start(1)
+    page.restart(1)
     wait_until("the notice is gone", lambda: not page.text("#notice"))
 
 

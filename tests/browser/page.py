@@ -1,7 +1,9 @@
 """What the tests in a browser share."""
 
+import contextlib
 import pathlib
 import re
+import urllib.request
 
 from harness import wait_until
 
@@ -24,6 +26,21 @@ class Page:
 
     def __init__(self, browser, cluster):
         self.browser, self.cluster = browser, cluster
+
+    def restart(self, node):
+        """Until a node has greeted its peers, it doesn't know their pages, and is as good as down for them."""
+        def trusts(peer):
+            request = urllib.request.Request(f"{url}/web/state", headers={"Origin": self.cluster.url(peer)})
+            with contextlib.suppress(OSError), urllib.request.urlopen(request) as response:
+                return response.headers["Access-Control-Allow-Origin"]
+
+        url = self.cluster.url(node)
+        self.cluster.start(node)
+        wait_until("it trusts the other pages", lambda: all(trusts(peer) for peer in (1, 2, 3) if peer != node))
+        # The browser logs the refusals of earlier requests before it has the answer to this one.
+        self.browser.execute_async_script("fetch(arguments[0]).finally(arguments[1])", f"{url}/web/state")
+        found = [text for text in complaints(self.browser) if not (f"'{url}/" in text and "by CORS policy" in text)]
+        assert not found, f"in the browser's console: {found}"
 
     def load_without(self, file, load):
         """Calls `load` while that file gets lost. Returns once the page has fetched all its files by itself."""

@@ -112,7 +112,7 @@ def a_node_that_does_not_answer_is_named(page, cluster):
     page.open("workers")
     cluster.kill(2)
     page.wait_for("Node 2 did not answer", ".caution")
-    cluster.start(2)
+    page.restart(2)
     wait_until("the workers, without a warning", lambda: page.text("tbody") and not page.text(".caution"))
 
 
