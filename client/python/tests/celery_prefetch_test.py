@@ -293,7 +293,7 @@ class Limits(Case):
         stage.start("--pool=gevent")
         stage.wait_for("each")
         stage.let_pass(LIMIT + 1)
-        self.assertEqual(len(stage.tasks("limited")), 3)
+        self.assertEqual(stage.stats("limited").dead, 1, "the time limit has brought no retry")
 
     def test_leave_no_copy_that_expires_after_its_task_has_gone_back(self) -> None:
         stage = self.stage()
@@ -317,6 +317,7 @@ class Endings(Case):
     def check(self, pool: str) -> None:
         for late, acks_failures in (False, True), (True, True), (True, False):
             stage = self.stage(task_acks_late=late, task_acks_on_failure_or_timeout=acks_failures)
+            stage.cluster.fila("queue", "update", "plain", "--max-attempts", "2")  # a lost task is retried
             stage.start(f"--pool={pool}", "--prefetch-multiplier=1")
             for how in self.end_tasks(stage, pool):
                 stage.wait_until_empty()
@@ -392,7 +393,7 @@ class Leases(Case):
 
     def test_are_acked_by_a_worker_that_stops_in_an_outage(self) -> None:
         stage, worker = self.stop_in_an_outage()
-        stage.until("it insists", lambda: stage.log().count("again to settle") > 3 or worker.poll() is not None)
+        stage.until("it insists", lambda: stage.log().count("not settled, trying again") > 3 or worker.poll() is not None)
         stage.cluster.start_all()
         worker.wait(PATIENCE_SECONDS)
         self.assertEqual(stage.tasks("plain"), [])

@@ -212,6 +212,7 @@ class Outages(Case):
     def test_do_not_count_against_a_time_limit_in_the_gevent_pool(self):
         cluster = self.enterContext(guarded())
         shop = self.deployment(cluster)
+        shop.settings["broker_transport_options"]["lease"] = 600  # or the worker would skip the task unasked
         shop.send("gated", "first")
         limited = shop.send("gated", "limited", time_limit=1)
         shop.worker("--pool=gevent", "--concurrency=1")
