@@ -129,7 +129,7 @@ def hold_the_gil(key, seconds):
     ctypes.PyDLL(None).sleep(seconds)
 
 
-@app.task(name="fail", bind=True, throws=(KeyError,), max_retries=1)
+@app.task(name="fail", bind=True, throws=KeyError, max_retries=1)
 def fail(self, key, how="raise"):
     """Until the test lets it end."""
     note(key)
@@ -141,6 +141,10 @@ def fail(self, key, how="raise"):
         raise self.retry(countdown=0, exc=TimeoutError("for the last time"))
     if how == "hang":
         time.sleep(3600)
+    if how == "late":
+        while not (FOLDER / "stopping").exists():
+            time.sleep(0.02)
+        how = "raise"
     raise {"raise": ConnectionError("the database is down"), "throws": KeyError(key), "ignore": Ignore(),
            "reject": Reject("no such customer"), "exit": SystemExit(3)}[how]
 

@@ -240,9 +240,30 @@ class Slow(Case):
                 self.check_time_limit(pool)
 
     def test_a_cold_shutdown_leaves_a_dead_letter(self):
-        stage, worker = self.begin("prefork", "&lease=3600")
+        for pool in "prefork", "gevent":
+            with self.subTest(pool):
+                stage, worker = self.begin(pool, "&lease=3600")
+                worker.send_signal(signal.SIGQUIT)
+                self.check_only_a_redrive_repeats_it(stage, "")
+
+    def test_a_task_can_fail_during_a_soft_shutdown(self):
+        """Celery has those from 5.5 on. Before, the signal kills the task."""
+        stage = self.stage(worker_soft_shutdown_timeout=3)
+        stage.fail("late", "late")
+        worker = stage.worker()
+        stage.wait_for("late")
         worker.send_signal(signal.SIGQUIT)
-        self.check_only_a_redrive_repeats_it(stage, "")
+        stage.until("it stops", lambda: "shutdown" in stage.log().lower())
+        stage.let_end("stopping")
+        stage.wait_until_empty()
+        self.assertCountEqual(stage.dead(), ["late"])
+
+    def test_a_solo_task_can_outlast_its_keeper(self):
+        stage, _ = self.begin("solo", f"&lease={LEASE}")
+        stage.kill(KEEPER)
+        stage.until("it is dead", stage.dead)
+        stage.let_end("begun")
+        stage.until("its ack has counted", lambda: not stage.stats().dead)
 
     def test_a_terminated_task_leaves_none(self):
         stage, _ = self.begin("prefork", "", "terminated")
@@ -270,6 +291,32 @@ class Slow(Case):
     def test_a_task_that_is_lost_after_its_result_counts_once_in_a_chord(self):
         stage = self.stage(backend="Counting", task_acks_late=True)
         self.check_chord(stage, stage.app.signature("record", ["dies afterwards"]), lambda: None)
+
+    def test_a_redrive_counts_in_a_chord_only_if_the_failure_did_not(self):
+        def after_an_outage():
+            stage.wait_for("first")
+            (stage.folder / "outage").touch()
+            stage.let_end("first")
+            stage.until("it is dead", stage.dead)
+            (stage.folder / "outage").unlink()
+            stage.redrive()
+
+        stage = self.stage(backend="Counting")
+        self.check_chord(stage, stage.app.signature("gated_early", ["first"]), after_an_outage)
+
+    def test_a_task_counts_once_in_a_chord_if_it_moves_or_has_expired(self):
+        def move():
+            queue = queue_name(stage.queue)
+            stage.until("it is dead", stage.dead)
+            stage.send("record", "clock", countdown=expires or 0)
+            stage.wait_for("clock")
+            CLUSTER.fila("dlq", "redrive", queue, "--to", queue_name(f"moved {stage.queue}"))
+            stage.worker(queues=[f"moved {stage.queue}"])
+            stage.wait_until_empty(f"moved {stage.queue}")
+
+        for expires in None, 20:
+            stage = self.stage(backend="Counting")
+            self.check_chord(stage, stage.app.signature("fail", ["first"], expires=expires), move)
 
     def test_a_task_that_was_unknown_still_counts_in_its_chord(self):
         def deploy():

@@ -393,7 +393,7 @@ class Leases(Case):
 
     def test_are_acked_by_a_worker_that_stops_in_an_outage(self) -> None:
         stage, worker = self.stop_in_an_outage()
-        stage.until("it insists", lambda: stage.log().count("not settled, trying again") > 3 or worker.poll() is not None)
+        stage.until("it insists", lambda: stage.log().count("settled, trying again") > 3 or worker.poll() is not None)
         stage.cluster.start_all()
         worker.wait(PATIENCE_SECONDS)
         self.assertEqual(stage.tasks("plain"), [])

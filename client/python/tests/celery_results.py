@@ -20,6 +20,11 @@ class Counting(Files):
 
     implements_incr = True
 
+    def set(self, key, value):
+        if os.path.exists(self._filename(b"outage")):
+            raise ConnectionError("the backend is down")
+        super().set(key, value)
+
     def incr(self, key):
         with open(self._filename(b"counts"), "ab", buffering=0) as file:
             file.write(b"+")

@@ -230,17 +230,15 @@ class Channel(virtual.Channel):  # type: ignore[misc]
                 return message
 
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
-        if multiple and delivery_tag in self._unsettled:
-            tags = list(self._unsettled)
-            for earlier in tags[:tags.index(delivery_tag)]:
-                self._settle(earlier, link.ACK)
-        self._settle(delivery_tag, link.ACK)
+        tags = list(self._unsettled) if multiple and delivery_tag in self._unsettled else [delivery_tag]
+        for tag in tags[:tags.index(delivery_tag) + 1]:
+            self._must_settle(tag, link.ACK)
 
     def basic_reject(self, delivery_tag: str, requeue: bool = False) -> None:
         if not requeue:
-            return self._settle(delivery_tag, link.REJECT, link.REJECTED)
+            return self._must_settle(delivery_tag, link.REJECT, link.REJECTED)
         lease = self._unsettled.get(delivery_tag)
-        self._settle(delivery_tag, link.REQUEUE, REQUEUED)
+        self._must_settle(delivery_tag, link.REQUEUE, REQUEUED)
         if lease and not self._serves_worker():
             # The program's next call must find the message. The keeper does the same, and insists if this fails.
             lease.decide(link.REQUEUE, REQUEUED)
@@ -286,7 +284,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             for tag in list(self._by_tag):  # or the keeper would take the returned tasks again
                 self._cancel(tag)
             self.connection.unwatch(self.link)
-            self.link.ack_seconds = _ack_seconds() if self.count_slots else 0.0
+            self.link.ack_seconds = _policy.stop_patience(0 if _stops_cold() else math.inf) if self.count_slots else 0
             self.link.close()
         self.link = None
         self._unsettled.clear()
@@ -305,8 +303,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def give_back(self, tag: str, verdict: str = link.UNBEGUN, delay: float = 0.0) -> None:
         """For a task that has not begun. Any thread can call it."""
         if self.holds(tag):
-            with contextlib.suppress(exceptions.ConnectionError):
-                self._settle(tag, verdict, delay=delay)
+            self._settle(tag, verdict, delay=delay)
 
     def forbid_retry(self, tag: str) -> None:
         """For a task that runs. Any thread can call it."""
@@ -316,9 +313,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def finish(self, message: Any, verdict: str, reason: str, stack_trace: str) -> None:
         """Any thread can call it. A task can outlast its keeper, and its ack then still counts."""
         lease, settings = message.fila_lease, message.fila_broker.settings
-        try:
-            self._settle(lease.tag, verdict, reason, stack_trace)
-        except exceptions.ConnectionError:
+        if not self._settle(lease.tag, verdict, reason, stack_trace):
             lease.decide(verdict, reason, stack_trace)
             try:
                 broadcast_lines.call(settings, settlement([lease]), settings.timeout)
@@ -366,13 +361,16 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def _consumer_of(self, queue: str) -> Optional[Consumer]:
         return next((consumer for consumer in self._by_tag.values() if consumer.queue == queue), None)
 
-    def _settle(self, tag: str, verdict: str, reason: str = "", stack_trace: str = "", delay: float = 0.0) -> None:
-        if not (keeper := self.link):
-            raise exceptions.ConnectionError("the channel is closed, so the task is delivered again")
+    def _settle(self, tag: str, verdict: str, reason: str = "", stack_trace: str = "", delay: float = 0.0) -> bool:
+        """False if the keeper has ended."""
         self._unsettled.pop(tag, None)
         with self._reporting:
-            self._credit = self._count_credit()
-            keeper.send(link.SETTLE, tag, verdict, reason, stack_trace, delay, self._credit)
+            keeper, self._credit = self.link, self._count_credit()
+            return bool(keeper and keeper.send(link.SETTLE, tag, verdict, reason, stack_trace, delay, self._credit))
+
+    def _must_settle(self, tag: str, verdict: str, reason: str = "") -> None:
+        if not self._settle(tag, verdict, reason):
+            raise exceptions.ConnectionError("the channel is closed, so the task is delivered again")
 
     def _deliver(self, fields: Tuple[Any, ...], ticket: Optional[Tuple[int, int]], payload: bytes) -> bool:
         """Whether a consumer has got it."""
@@ -387,7 +385,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             _note_standing(message, lease.standing)
         if lease.ticket:
             lease.ticket.note(tickets.READING)
-        if error := self._hand_over(message, consumer):
+        if (error := self._hand_over(message, consumer)) and not _stops_cold():  # which raises in any greenlet
             log.error("task %s in queue %s is now a dead letter, because Celery failed to read it", lease.task_id,
                       lease.queue, exc_info=error)
             reason = f"Celery failed to read it: {type(error).__name__}"
@@ -409,12 +407,12 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def _message(self, lease: Lease, payload: bytes, *, no_ack: bool) -> Any:
         """None for a task that the keeper no longer holds, or that something else has put into the queue."""
         if lease.is_void():
-            return self._settle(lease.tag, link.UNBEGUN)
+            return self._must_settle(lease.tag, link.UNBEGUN)
         try:
             message = self.Message(from_payload(payload, lease.tag, lease.attempt), channel=self)
         except ValueError as error:
             log.error("task %s in queue %s is now a dead letter, because %s", lease.task_id, lease.queue, error)
-            return self._settle(lease.tag, link.REJECT, str(error))
+            return self._must_settle(lease.tag, link.REJECT, str(error))
         if no_ack:
             self._settle(lease.tag, link.ACK)
         else:
@@ -431,8 +429,6 @@ def _note_standing(message: Any, standing: Standing) -> None:
         state.revoked.add(revoke_keys.celery_id_of(message.headers, message.properties))
 
 
-def _ack_seconds() -> float:
-    """A warm shutdown has no time limit, and a cold one has no time."""
+def _stops_cold() -> bool:
     from celery.worker import state
-    is_warm = state.should_terminate is None or state.should_terminate is False  # 0 is an exit code
-    return _policy.stop_patience(math.inf if is_warm else 0.0)
+    return state.should_terminate is not None and state.should_terminate is not False  # 0 is an exit code

@@ -43,9 +43,8 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
         self._patience = CHECK_SECONDS
         self._failed_at = -math.inf  # of the last check without an answer, by time.monotonic()
         self._skipped = 0  # tasks whose places Celery has yet to get back
-        pool = consumer.pool
+        self._pool = pool = consumer.pool
         if pool is not None:
-            self._pool = pool
             self._kinds = {kind.__module__.replace("celery.concurrency.", "") for kind in type(pool).__mro__}
             self._forks = "prefork" in self._kinds and billiard.get_start_method() == "fork"  # so it shares the tickets
             # With a memory limit, any process may be about to end. Its tasks could be taken back again and again.

@@ -119,6 +119,7 @@ class Leases:
 
     def settle(self, lease: Lease, verdict: str, reason: str = "", stack_trace: str = "", delay: float = 0.0) -> None:
         lease.decide(verdict, reason, stack_trace, delay)
+        lease.no_retry &= verdict != UNBEGUN  # a process of the pool accepts even a task that it skips
         self._decided.put_nowait(lease)
         self._returning[lease.queue] += lease.verdict == UNBEGUN
 

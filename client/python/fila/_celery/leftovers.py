@@ -35,11 +35,12 @@ def look_once(client: Client, queue: str, unprefixed: str) -> None:
 
 async def watch(client: aio.Client, queue: str, unprefixed: str) -> None:
     """For a keeper. Until it is cancelled, or finds that it has no permission to look."""
-    for look in _count, _peek:
+    stats = admin_pb2.GetQueueStatsRequest(queue=unprefixed)
+    for can_count in True, False:
         with contextlib.suppress(errors.Denied):
             while True:
                 try:
-                    count = await look(client, unprefixed)
+                    count = _unfinished(await client.call(stats)) if can_count else await _peek(client, unprefixed)
                 except errors.Denied:
                     raise
                 except errors.Error:  # there is no such queue, or no leader
@@ -48,10 +49,6 @@ async def watch(client: aio.Client, queue: str, unprefixed: str) -> None:
                 await asyncio.sleep(REMIND_SECONDS if count else LOOK_SECONDS)
     log.warning("this consumer uses queue %s, and has no permission to see whether queue %s, without the prefix, "
                 "still holds tasks", queue, unprefixed)
-
-
-async def _count(client: aio.Client, queue: str) -> object:
-    return _unfinished(await client.call(admin_pb2.GetQueueStatsRequest(queue=queue)))
 
 
 async def _peek(client: aio.Client, queue: str) -> object:

@@ -66,12 +66,14 @@ class Link:
         """Readable for as long as a frame waits, because receive() reads no further than one."""
         return self._socket.fileno()
 
-    def send(self, *message: object) -> None:
+    def send(self, *message: object) -> bool:
         with self._sending:
             try:
                 self._socket.sendall(frame(*message))
+                return True
             except OSError:  # a keeper that hangs stops reading, and half a frame may have gone out
                 self._process.kill()
+                return False
 
     def look(self) -> None:
         """Call it every LOOK_SECONDS. Longer gaps don't count: the worker was not listening either."""

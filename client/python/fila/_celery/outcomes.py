@@ -5,54 +5,59 @@ An early ack only forbids a retry. The verdict comes at the end, from the task's
 
 from __future__ import annotations
 
-import functools
-from typing import Any
+import contextlib
+import types
+from typing import Any, Callable, Iterator
 
-from celery import exceptions, states
+from celery import exceptions
 from celery.utils.serialization import get_pickled_exception
-from celery.worker import state
-from celery.worker.request import Request
+from celery.worker import request, state, strategy
 
-from fila._celery import link
+from fila._celery import link, tickets
 from fila._reasons import raised_at
 from fila._stack_traces import as_stack_trace
 
+_EXPECTED = exceptions.Ignore, exceptions.Retry
 _LOST = exceptions.WorkerLostError, SystemExit, KeyboardInterrupt
 
 
-class Outcomes(Request):  # type: ignore[misc]
+class Outcomes(request.Request):  # type: ignore[misc]
     """Goes before the class of a request, which may be the application's own."""
 
     _verdict, _why = link.ACK, (link.REJECTED, "")
-    _is_settled = False
+    _is_fault = _is_settled = False
+
+    def __init__(self, message: Any, **options: Any) -> None:
+        super().__init__(message, **options)
+        del self._on_ack, self._on_reject  # they would hide the methods
+        self._lease = lease = message.fila_lease
+        if lease.ticket:
+            lease.ticket.note(tickets.ACKS_LATE if self.task.acks_late else tickets.ACKS_EARLY)
+        if lease.has_failed or lease.attempt > 1:
+            self._count_once(self._payload[2] or {})
 
     def maybe_expire(self) -> Any:
         """A copy of a returned task must not store REVOKED over another worker's result."""
-        return not self.message.fila_lease.is_void() and super().maybe_expire()
+        return not self._lease.is_void() and super().maybe_expire()
 
     def on_success(self, *arguments: Any, **options: Any) -> None:
         super().on_success(*arguments, **options)  # which calls on_failure() for a task that has raised
         self._settle()
 
     def on_failure(self, info: Any, *arguments: Any, **options: Any) -> None:
-        """A cold shutdown cancels a task with SIGTERM, which is no failure. The keeper settles it as it stops."""
-        if self._already_cancelled:
+        if self._already_cancelled and not options.get("return_ok"):  # killed by a cold shutdown: the keeper settles it
             return
-        error = info.exception.exc if type(info.exception).__name__ == "ExceptionWithTraceback" else info.exception
-        self._blame(get_pickled_exception(error), info)
         # With acks_late, Celery then requeues a lost task. It records the failure only when that is final.
-        self.task.reject_on_worker_lost = not self.message.fila_lease.last_attempt
-        try:
+        self.task.reject_on_worker_lost = not self._lease.last_attempt
+        error = info.exception.exc if type(info.exception).__name__ == "ExceptionWithTraceback" else info.exception
+        with self._failing(get_pickled_exception(error), info):
             super().on_failure(info, *arguments, **options)
-        finally:
-            self._settle()
 
     def on_timeout(self, soft: bool, timeout: float) -> None:
-        if not soft:
-            self._blame(exceptions.TimeLimitExceeded(timeout), None)
-        super().on_timeout(soft, timeout)
-        if not soft:
-            self._settle()
+        error = exceptions.TimeLimitExceeded(timeout)
+        info = types.SimpleNamespace(type=type(error), tb=None, traceback="", internal=False)
+        with contextlib.nullcontext() if soft else self._failing(error, info):
+            super().on_timeout(soft, timeout)
 
     def send_event(self, type: str, **fields: Any) -> None:
         """Celery 5.7 can find that a lost task has succeeded, or send a retry for it."""
@@ -61,8 +66,10 @@ class Outcomes(Request):  # type: ignore[misc]
         super().send_event(type, **fields)
 
     def _announce_revoked(self, *arguments: Any) -> None:
-        super()._announce_revoked(*arguments)
-        self._settle(link.ACK)
+        try:
+            super()._announce_revoked(*arguments)
+        finally:
+            self._settle(link.ACK)
 
     def _on_ack(self, *_: Any) -> None:
         if self in state.active_requests:
@@ -71,48 +78,50 @@ class Outcomes(Request):  # type: ignore[misc]
             self._settle()
 
     def _on_reject(self, _logger: Any, _errors: Any, requeue: bool) -> None:
-        if self._verdict == link.FAIL:
-            self._settle(link.RETRY if requeue else link.FAIL)
-        else:
-            self._settle(link.REQUEUE if requeue else link.REJECT)
+        self._settle((link.RETRY if self._is_fault else link.REQUEUE) if requeue else link.REJECT)
 
-    def _blame(self, error: BaseException, info: Any) -> None:
-        kind = info.type if info else type(error)  # an error that can't be pickled comes as another
-        if isinstance(error, (exceptions.Ignore, exceptions.Retry)):
-            return
-        self._why = raised_at(self.name, error, info and info.tb), as_stack_trace(info.traceback if info else "")
-        is_routine = not self.message.fila_broker.keep_failures or issubclass(kind, tuple(self.task.throws))
-        if isinstance(error, exceptions.Reject):
-            self._verdict = link.REJECT
-        elif isinstance(error, _LOST) or not is_routine:
-            self._verdict = link.FAIL
+    @contextlib.contextmanager
+    def _failing(self, error: BaseException, info: Any) -> Iterator[None]:
+        """Around Celery's own handling, which raises if the result backend or an errback does."""
+        try:
+            self._verdict, self._is_fault = link.REJECT, not isinstance(error, (*_EXPECTED, exceptions.Reject))
+            throws: Any = self.task.throws if isinstance(self.task.throws, type) else tuple(self.task.throws or ())
+            is_routine = not self.message.fila_broker.keep_failures or issubclass(info.type, throws)
+            if isinstance(error, _EXPECTED) or self._is_fault and is_routine and not isinstance(error, _LOST):
+                self._verdict = link.ACK
+            self._why = raised_at(self.name, error, info.tb), as_stack_trace(info.traceback)
+            yield
+            if self._verdict == link.REJECT and self._is_fault and not info.internal:
+                self._verdict = link.FAIL
+        finally:
+            self._settle()
 
     def _settle(self, verdict: str = "") -> None:
         if not self._is_settled:
             self._is_settled, verdict = True, verdict or self._verdict
             self.message.channel.finish(self.message, verdict, *(("", "") if verdict == link.ACK else self._why))
 
+    def _count_once(self, embedded: Any) -> None:
+        """Takes the task out of a chord that has counted it. A failure counts for the rest of its chain too."""
+        steps = [step.get("options") or {} for step in embedded.get("chain") or ()]
+        members = [options for options in (embedded, *steps) if options.get("chord")]
+        if members and (self._lease.has_failed or self._has_ended()):
+            for options in members:
+                del options["chord"]
+            self._body, self._content_type, self._content_encoding = self._payload, None, None
 
-def take_over(request: Any) -> None:
-    """For a request that Celery has just made of a leased task."""
-    request.__class__ = _with_outcomes(request.__class__)
-    lease = request.message.fila_lease
-    if lease.attempt == 1 or not (embedded := request._payload[2]):
-        return
-    steps = [step.get("options") or {} for step in embedded.get("chain") or ()]  # a failure counts for these too
-    members = [options for options in (embedded, *steps) if options.get("chord")]
-    if members and (lease.has_failed or _has_ended(request)):  # the chord has counted it, and would do so again
-        for options in members:
-            del options["chord"]
-        request._body, request._content_type, request._content_encoding = request._payload, None, None
-
-
-@functools.lru_cache(maxsize=4096)
-def _with_outcomes(kind: type) -> type:
-    return type(kind.__name__, (Outcomes, kind), {})
+    def _has_ended(self) -> bool:
+        """Its worker was lost between Celery's record and the verdict. A worker that lacks a task tells no chord."""
+        with contextlib.suppress(Exception):  # of any backend
+            meta = self.task.backend.get_task_meta(self.id, cache=False)
+            return meta["status"] in ("SUCCESS", "FAILURE") and type(meta["result"]).__name__ != "NotRegistered"
+        return False
 
 
-def _has_ended(request: Any) -> bool:
-    """Its worker was lost between Celery's record and the verdict. A worker that lacks a task tells no chord."""
-    meta = request.task.backend.get_task_meta(request.id, cache=False)
-    return meta["status"] in (states.SUCCESS, states.FAILURE) and type(meta["result"]).__name__ != "NotRegistered"
+def _request_maker(*arguments: Any, **options: Any) -> Callable[..., Any]:
+    plain = request.create_request_cls(*arguments, **options)
+    leased = type(plain.__name__, (Outcomes, plain), {})
+    return lambda message, **more: (leased if hasattr(message, "fila_lease") else plain)(message, **more)
+
+
+strategy.create_request_cls = _request_maker

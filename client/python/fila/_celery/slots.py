@@ -12,9 +12,9 @@ from celery.worker import state
 from celery.worker.consumer import Tasks
 
 from fila._arguments import SECONDS_MAX
-from fila._celery import outcomes, tickets
 from fila._celery.channel import Channel, lease_of
 from fila._celery.link import SNOOZE
+from fila._celery.outcomes import Outcomes
 from fila._celery.rate_limits import Parking
 
 
@@ -114,14 +114,9 @@ def _ready_processes(pool: Any) -> Optional[Dict[int, Any]]:
 
 
 def _on_received(request: Any, **_: Any) -> None:
-    lease = lease_of(request)
-    if not lease or request.task.Strategy != "celery.worker.strategy:default":  # another one may bypass the gate
-        return
-    if lease.ticket:
-        lease.ticket.note(tickets.ACKS_LATE if request.task.acks_late else tickets.ACKS_EARLY)
-    outcomes.take_over(request)
-    # It is early if clocks differ, or with Celery's protocol 1. The gate skips the copy in Celery's timer.
-    if request.eta and (seconds := maybe_make_aware(request.eta).timestamp() - time.time()) > lease.patience:
+    """A task is early if clocks differ, or with Celery's protocol 1. The gate skips the copy in Celery's timer."""
+    lease = request.eta and isinstance(request, Outcomes) and lease_of(request)
+    if lease and (seconds := maybe_make_aware(request.eta).timestamp() - time.time()) > lease.patience:
         request.message.channel.give_back(lease.tag, SNOOZE, min(seconds, SECONDS_MAX))
 
 

@@ -75,6 +75,7 @@ class Turn:
                 return self._request.on_timeout(False, self.time_limit)
             if isinstance(error, Exception):  # the pool would report nothing
                 return ExceptionInfo()
+            self._runs = False  # a pool reports a greenlet that it has killed as a success
             slots.forget(self._request)
             raise
 
