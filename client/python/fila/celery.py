@@ -40,7 +40,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
 
     def __init__(self, client: Any, **options: Any) -> None:
         super().__init__(client, **options)
-        self._hub: Any = None
+        self.hub: Any = None
         self._watched: dict[Any, Any] = {}  # by the hub; for a keeper, with the timer that looks at it
         if client.cycle and not isinstance(client.cycle, map):
             # When kombu fails over to a URL after a semicolon, it parses that itself, unless it has no scheme.
@@ -76,15 +76,15 @@ class Transport(virtual.Transport):  # type: ignore[misc]
         return any([source.fileno() >= 0 and receive() for source, receive in ready])  # a callback may have closed one
 
     def register_with_event_loop(self, connection: Any, loop: Any) -> None:
-        self._hub = loop
+        self.hub = loop
         for each in self.channels:
             self.watch(each)
 
     def watch(self, consuming: broadcast_channel.Channel) -> None:
-        for source, receive in _sources(consuming).items() if self._hub else ():
+        for source, receive in _sources(consuming).items() if self.hub else ():
             self.unwatch(source)
-            self._hub.add_reader(source, receive)
-            self._watched[source] = (self._hub.call_repeatedly(LOOK_SECONDS, source.look)
+            self.hub.add_reader(source, receive)
+            self._watched[source] = (self.hub.call_repeatedly(LOOK_SECONDS, source.look)
                                      if consuming.link and source is consuming.link else None)
 
     def unwatch(self, source: Any) -> None:
@@ -92,7 +92,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
             timer = self._watched.pop(source)
             if timer:
                 timer.cancel()
-            self._hub.remove(source)
+            self.hub.remove(source)
 
 
 def _sources(consuming: broadcast_channel.Channel) -> dict[Any, Callable[[], bool]]:

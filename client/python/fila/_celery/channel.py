@@ -284,8 +284,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             for tag in list(self._by_tag):  # or the keeper would take the returned tasks again
                 self._cancel(tag)
             self.connection.unwatch(self.link)
-            self.link.ack_seconds = _policy.stop_patience(0 if _stops_cold() else math.inf) if self.count_slots else 0
-            self.link.close()
+            self.link.close(_policy.stop_patience(0 if _stops_cold() else math.inf) if self.count_slots else 0)
         self.link = None
         self._unsettled.clear()
         for queue in list(self._exclusive):
@@ -305,9 +304,11 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         if self.holds(tag):
             self._settle(tag, verdict, delay=delay)
 
-    def forbid_retry(self, tag: str) -> None:
-        """For a task that runs. Any thread can call it."""
-        if keeper := self.link:
+    def forbid_retry(self, tag: str, *, after: float = 0.0) -> None:
+        """For a task that runs, unless it ends within `after` seconds. Without those, any thread can call it."""
+        if after and self.link and self.connection.hub:
+            self.connection.hub.call_later(after, self.forbid_retry, tag)
+        elif (keeper := self.link) and self.holds(tag):
             keeper.send(link.ONCE, tag)
 
     def finish(self, message: Any, verdict: str, reason: str, stack_trace: str) -> None:

@@ -59,9 +59,8 @@ class Keeper:
 
     async def run(self, reader: asyncio.StreamReader) -> None:
         """Until the worker has closed the channel, or has died."""
-        self._start(self._leases.run())
-        self._start(self._keep_beating())
-        self._start(self._report_voters())
+        for job in self._leases.run(), self._keep_beating(), self._report_voters():
+            self._start(job)
         if self._broker.stuck and self._broker.of_worker:
             self._start(health.watch_worker(self._broker.stuck, self._window.is_overdue, self._tasks_wait, self._write))
         try:

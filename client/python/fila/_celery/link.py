@@ -49,7 +49,6 @@ class Link:
 
     def __init__(self, broker: Broker) -> None:
         self.inherited = False  # this is a forked child, and the keeper belongs to its parent
-        self.ack_seconds = 0.0  # how long close() tries to deliver acks, if that exceeds the broker's timeout
         self._in_frame = False  # Celery 5.2 stops a worker with an exception from a signal handler, at any point
         self._close_seconds = broker.settings.timeout + EXIT_SECONDS  # the keeper first settles its last tasks
         self._sending = threading.RLock()  # Celery's signal handlers send too
@@ -111,13 +110,11 @@ class Link:
             finally:
                 self.send(WAKE, len(self._postponed))
 
-    def close(self) -> None:
-        """Waits until the keeper has sent the last acks, and has given back all other tasks."""
-        if self.inherited:
-            return
-        self.send(CLOSE, self.ack_seconds)
+    def close(self, ack_seconds: float) -> None:
+        """Waits until the keeper has settled all tasks. Acks get this long, if that exceeds the broker's timeout."""
+        self.send(CLOSE, ack_seconds)
         with self._socket, contextlib.suppress(EOFError, OSError):
-            self._socket.settimeout(max(self._close_seconds, self.ack_seconds + EXIT_SECONDS))
+            self._socket.settimeout(max(self._close_seconds, ack_seconds + EXIT_SECONDS))
             while not self._in_frame:
                 self.receive()
             while self._socket.recv(1 << 16):

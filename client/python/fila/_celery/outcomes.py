@@ -6,6 +6,7 @@ An early ack only forbids a retry. The verdict comes at the end, from the task's
 from __future__ import annotations
 
 import contextlib
+import os
 import types
 from typing import Any, Callable, Iterator
 
@@ -17,6 +18,7 @@ from fila._celery import link, tickets
 from fila._reasons import raised_at
 from fila._stack_traces import as_stack_trace
 
+QUICK_SECONDS = 0.003  # the keeper hears only the verdict of a task that is this quick
 _EXPECTED = exceptions.Ignore, exceptions.Retry
 _LOST = exceptions.WorkerLostError, SystemExit, KeyboardInterrupt
 
@@ -72,8 +74,9 @@ class Outcomes(request.Request):  # type: ignore[misc]
             self._settle(link.ACK)
 
     def _on_ack(self, *_: Any) -> None:
-        if self in state.active_requests:
-            self.message.channel.forbid_retry(self.message.delivery_tag)
+        if self in state.active_requests:  # Celery's loop can wait only for a task in another process
+            after = QUICK_SECONDS * (self.worker_pid != os.getpid())
+            self.message.channel.forbid_retry(self.message.delivery_tag, after=after)
         elif not self.time_start:
             self._settle()
 
