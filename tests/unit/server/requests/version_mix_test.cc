@@ -11,6 +11,7 @@
 #include "server/queue/apply_version.h"
 #include "server/replica/replica.h"
 #include "server/requests/bounds.h"
+#include "server/requests/validation.h"
 
 namespace fila::api::version_mix {
 namespace {
@@ -114,6 +115,22 @@ TEST(VersionMix, AFeatureWaitsUntilAllMembersAreKnownToHaveIt) {
       const bool upgraded = std::min(second.apply_version, third.apply_version) == kNew.apply_version;
       EXPECT_EQ(node.Settings().agreed_version(), upgraded ? kNew.apply_version : queue::kApplyVersionOldest);
       EXPECT_EQ(Answer(kExamples, node.Settings()), upgraded ? "" : "UPGRADE_NEEDED");
+    }
+  }
+}
+
+TEST(VersionMix, OnlyAnExtensionWithNoRetryNeedsTheUpgrade) {
+  for (const Build& third : {kLast, kNew}) {
+    for (const bool no_retry : {false, true}) {
+      Observer node;
+      node.Connect(2, kNew);
+      node.Connect(3, third);
+      v1::ExtendLeaseRequest request;
+      request.add_leases()->set_task_id("a");
+      request.set_no_retry(no_retry);
+      std::string command;
+      const Refusal refusal = PlanExtend(request, node.Settings(), &command);
+      EXPECT_EQ(refusal ? refusal->reason : "", no_retry && third.level < kNew.level ? "UPGRADE_NEEDED" : "");
     }
   }
 }
