@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import signal
+import sys
 import time
 
 import billiard
@@ -139,6 +140,8 @@ def fail(self, key, how="raise"):
         os.kill(os.getpid(), signal.SIGKILL)
     if how == "retry":
         raise self.retry(countdown=0, exc=TimeoutError("for the last time"))
+    if how == "greenlet":
+        raise sys.modules["greenlet"].GreenletExit()
     if how == "hang":
         time.sleep(3600)
     if how == "late":

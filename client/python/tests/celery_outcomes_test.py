@@ -258,6 +258,37 @@ class Slow(Case):
         stage.wait_until_empty()
         self.assertCountEqual(stage.dead(), ["late"])
 
+    def test_a_killed_greenlet_leaves_a_dead_letter(self):
+        stage = self.stage()
+        stage.fail("killed", "greenlet")
+        stage.worker("--pool=eventlet")
+        self.assertCountEqual(stage.until("it is dead", stage.dead), ["killed"])
+
+    def test_the_cluster_hears_of_all_tasks_that_start_together(self):
+        """The pool accepts them while the worker is frozen. Its loop fires only ten timers before it sleeps."""
+        stage = self.stage(f"&lease={LEASE}")
+        worker = stage.worker("--concurrency=24")
+        stage.until("it is ready", lambda: " ready." in stage.log())
+        children = set(stage.processes(b"worker")) - {worker.pid, *stage.processes(KEEPER)}
+        for child in children:
+            freeze(child)
+        for _ in range(24):
+            stage.send("gated_early", "each")
+        stage.until("it has all", lambda: stage.log().count("] received") == 24)
+        stage.send("record", "clock", countdown=0.5, queue=f"clock of {stage.queue}")
+        stage.until("it has passed them on", lambda: stage.stats(f"clock of {stage.queue}").ready)
+        freeze(worker.pid)
+        for child in children:
+            os.kill(child, signal.SIGCONT)
+        stage.wait_for("each", 24)
+        worker.send_signal(signal.SIGCONT)
+        stage.send("record", "clock", countdown=0.8, queue=f"clock of {stage.queue}")
+        stage.until("it has had time", lambda: stage.stats(f"clock of {stage.queue}").ready == 2)
+        freeze(worker.pid)
+        stage.kill(KEEPER)
+        stage.until("the leases have ended", lambda: not stage.stats().leased)
+        self.assertEqual(stage.stats().dead, 24)
+
     def test_a_solo_task_can_outlast_its_keeper(self):
         stage, _ = self.begin("solo", f"&lease={LEASE}")
         stage.kill(KEEPER)
@@ -314,8 +345,8 @@ class Slow(Case):
             stage.worker(queues=[f"moved {stage.queue}"])
             stage.wait_until_empty(f"moved {stage.queue}")
 
-        for expires in None, 20:
-            stage = self.stage(backend="Counting")
+        for expires, acks in (None, False), (20, True):
+            stage = self.stage(backend="Counting", task_acks_late=not acks, task_acks_on_failure_or_timeout=acks)
             self.check_chord(stage, stage.app.signature("fail", ["first"], expires=expires), move)
 
     def test_a_task_that_was_unknown_still_counts_in_its_chord(self):

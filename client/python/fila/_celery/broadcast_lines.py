@@ -83,6 +83,13 @@ class Line:
             return read_frame(self._socket)
         return None
 
+    def outcome(self, seconds: float) -> Any:
+        with contextlib.closing(self):
+            kind, outcome = self.wait(seconds + START_SECONDS) and self.receive() or (None, no_job())
+        if kind != DONE:
+            raise outcome
+        return outcome
+
     def finish(self, on_frame: Callable[..., object] = lambda *_: None) -> None:
         """Closes it once the job has ended, so that no gRPC is at work when this process exits or forks."""
         until = _clock.now() + END_SECONDS
@@ -108,20 +115,12 @@ def no_job() -> errors.Error:
 
 def publish(settings: Settings, channel: str, message: Outgoing) -> int:
     """Returns the number of listeners once the cluster has the message. Raises errors.Error."""
-    return int(_outcome_of(Line(PUBLISH, settings, channel, message), settings.timeout))
+    return int(Line(PUBLISH, settings, channel, message).outcome(settings.timeout))
 
 
 def call(settings: Settings, request: Any, seconds: float) -> Any:
     """As Client.call(), but it needs no helper process in a worker or its pool."""
-    return _outcome_of(Line(CALL, settings, "", (request, seconds)), seconds)
-
-
-def _outcome_of(line: Line, seconds: float) -> Any:
-    with contextlib.closing(line):
-        kind, outcome = line.wait(seconds + START_SECONDS) and line.receive() or (None, no_job())
-    if kind != DONE:
-        raise outcome
-    return outcome
+    return Line(CALL, settings, "", (request, seconds)).outcome(seconds)
 
 
 class Outbox:

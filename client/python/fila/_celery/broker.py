@@ -139,7 +139,8 @@ def _options_in(query: str) -> Dict[str, str]:
 def _servers(hosts: str, options: Mapping[str, Any]) -> List[str]:
     servers = options.get("servers") or unquote(hosts)
     servers = servers.split(",") if isinstance(servers, str) else servers
-    return [_with_port(server.strip()) for server in servers if server]
+    servers = [server.strip() for server in servers if server]
+    return [f"{server}:{PORT}" if server.endswith("]") or ":" not in server else server for server in servers]
 
 
 def _prefix(options: Mapping[str, Any]) -> str:
@@ -155,10 +156,6 @@ def _switch(options: Mapping[str, Any], name: str) -> bool:
     if word not in ("true", "yes", "on", "1", "false", "no", "off", "0"):
         raise ValueError(f"the option {name} must be true or false")
     return word in ("true", "yes", "on", "1")
-
-
-def _with_port(server: str) -> str:
-    return f"{server}:{PORT}" if server.endswith("]") or ":" not in server else server
 
 
 def _seconds(options: Mapping[str, Any], name: str, default: float) -> float:

@@ -29,6 +29,7 @@ from fila.tasks import duration
 from fila.v1 import admin_pb2, queue_pb2
 
 REQUEUED = "Celery has requeued it"
+QUICK_SECONDS = 0.003
 
 workers: List[Any] = []  # Celery's consumers in this process
 
@@ -59,6 +60,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         self._by_tag: Dict[str, Consumer] = {}
         self._unsettled: Dict[str, Lease] = {}  # by tag, oldest first
         self._recalled: List[str] = []  # queues whose tasks the keeper has taken back, until it confirms that
+        self._begun: List[str] = []  # tags for the keeper
         self._prefetch = 0
         self._transient: Set[str] = set()  # names of queues
         self._exclusive: Set[str] = set()
@@ -284,7 +286,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             for tag in list(self._by_tag):  # or the keeper would take the returned tasks again
                 self._cancel(tag)
             self.connection.unwatch(self.link)
-            self.link.close(_policy.stop_patience(0 if _stops_cold() else math.inf) if self.count_slots else 0)
+            self.link.close(_ack_seconds() if self.count_slots else 0.0)
         self.link = None
         self._unsettled.clear()
         for queue in list(self._exclusive):
@@ -304,12 +306,18 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         if self.holds(tag):
             self._settle(tag, verdict, delay=delay)
 
-    def forbid_retry(self, tag: str, *, after: float = 0.0) -> None:
-        """For a task that runs, unless it ends within `after` seconds. Without those, any thread can call it."""
-        if after and self.link and self.connection.hub:
-            self.connection.hub.call_later(after, self.forbid_retry, tag)
-        elif (keeper := self.link) and self.holds(tag):
-            keeper.send(link.ONCE, tag)
+    def forbid_retry(self, tag: str, *, may_wait: bool) -> None:
+        """For a task that runs. If Celery's loop may wait, a quick task needs only its verdict."""
+        if not (hub := may_wait and self.link and self.connection.hub):
+            return self._report_begun([tag])
+        if not self._begun:  # one timer for all, because the loop sleeps after ten
+            hub.call_later(QUICK_SECONDS, self._report_begun, self._begun)
+        self._begun.append(tag)
+
+    def _report_begun(self, tags: List[str]) -> None:
+        while tags and (keeper := self.link):
+            if self.holds(tag := tags.pop()):
+                keeper.send(link.ONCE, tag)
 
     def finish(self, message: Any, verdict: str, reason: str, stack_trace: str) -> None:
         """Any thread can call it. A task can outlast its keeper, and its ack then still counts."""
@@ -386,7 +394,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             _note_standing(message, lease.standing)
         if lease.ticket:
             lease.ticket.note(tickets.READING)
-        if (error := self._hand_over(message, consumer)) and not _stops_cold():  # which raises in any greenlet
+        if error := self._hand_over(message, consumer):
             log.error("task %s in queue %s is now a dead letter, because Celery failed to read it", lease.task_id,
                       lease.queue, exc_info=error)
             reason = f"Celery failed to read it: {type(error).__name__}"
@@ -400,7 +408,8 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         try:
             consumer.callback(message)
         except Exception as error:
-            if not self._serves_worker() or isinstance(error, (MemoryError, *self.connection.connection_errors)):
+            is_innocent = isinstance(error, (MemoryError, *self.connection.connection_errors))
+            if is_innocent or getattr(message, "fila_is_read", False) or not self._serves_worker():
                 raise
             return error
         return None
@@ -430,6 +439,7 @@ def _note_standing(message: Any, standing: Standing) -> None:
         state.revoked.add(revoke_keys.celery_id_of(message.headers, message.properties))
 
 
-def _stops_cold() -> bool:
+def _ack_seconds() -> float:
+    """A warm shutdown has no time limit, and a cold one has no time. Its exit code can be 0."""
     from celery.worker import state
-    return state.should_terminate is not None and state.should_terminate is not False  # 0 is an exit code
+    return _policy.stop_patience(math.inf if state.should_terminate is None or state.should_terminate is False else 0.0)

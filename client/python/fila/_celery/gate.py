@@ -61,8 +61,9 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
         if not has_line and not self._may_begin(request, in_pool=False):
             return None
         if has_line or "solo" in self._kinds:
+            request.message.fila_is_read = has_line  # a signal handler can raise while it waits for a greenlet
             turn = Turn(request, lambda: not has_line or self._may_begin(request, in_pool=True), target,
-                        options["callback"], self._report)
+                        options["callback"], self._report, self._consumer.timer)
             if "gevent" in self._kinds:  # its own limit would include the check
                 turn.time_limit, options["timeout"] = options["timeout"] or self._pool.timeout, 0
             target, options["accept_callback"], options["callback"] = turn.run, turn.accept, turn.report

@@ -18,7 +18,6 @@ from fila._celery import link, tickets
 from fila._reasons import raised_at
 from fila._stack_traces import as_stack_trace
 
-QUICK_SECONDS = 0.003  # the keeper hears only the verdict of a task that is this quick
 _EXPECTED = exceptions.Ignore, exceptions.Retry
 _LOST = exceptions.WorkerLostError, SystemExit, KeyboardInterrupt
 
@@ -67,6 +66,9 @@ class Outcomes(request.Request):  # type: ignore[misc]
             self._verdict = link.ACK
         super().send_event(type, **fields)
 
+    def settle_as_lost(self) -> None:
+        self._settle(link.ACK if self.id in state.revoked else link.RETRY if self.task.acks_late else link.REJECT)
+
     def _announce_revoked(self, *arguments: Any) -> None:
         try:
             super()._announce_revoked(*arguments)
@@ -74,14 +76,15 @@ class Outcomes(request.Request):  # type: ignore[misc]
             self._settle(link.ACK)
 
     def _on_ack(self, *_: Any) -> None:
-        if self in state.active_requests:  # Celery's loop can wait only for a task in another process
-            after = QUICK_SECONDS * (self.worker_pid != os.getpid())
-            self.message.channel.forbid_retry(self.message.delivery_tag, after=after)
+        if self in state.active_requests:
+            self.message.channel.forbid_retry(self.message.delivery_tag, may_wait=self.worker_pid != os.getpid())
         elif not self.time_start:
             self._settle()
 
     def _on_reject(self, _logger: Any, _errors: Any, requeue: bool) -> None:
-        self._settle((link.RETRY if self._is_fault else link.REQUEUE) if requeue else link.REJECT)
+        self._verdict = (link.RETRY if self._is_fault else link.REQUEUE) if requeue else link.REJECT
+        if not self._is_fault:  # otherwise, Celery has yet to record it
+            self._settle()
 
     @contextlib.contextmanager
     def _failing(self, error: BaseException, info: Any) -> Iterator[None]:

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from typing import List
-
 
 def matches(pattern: str, key: str) -> bool:
     """Dots divide both into words. `*` stands for one word, and `#` for any number of them, even none."""
-    words = _words(key)
+    parts, words = (text.split(".") if text else [] for text in (pattern, key))  # as on RabbitMQ, a word can be empty
     ends = {0}  # how many words the pattern so far can have taken
-    for part in _words(pattern):
+    for part in parts:
         if part == "#":
             ends = set(range(min(ends), len(words) + 1))
         else:
@@ -17,8 +15,3 @@ def matches(pattern: str, key: str) -> bool:
         if not ends:
             return False
     return len(words) in ends
-
-
-def _words(text: str) -> List[str]:
-    """As on RabbitMQ, a word can be empty, but the empty text has none."""
-    return text.split(".") if text else []

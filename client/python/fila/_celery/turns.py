@@ -53,10 +53,10 @@ class Turn:
     """The three calls that a pool makes for a task, in the task's thread. They do nothing unless `may_begin` agrees."""
 
     def __init__(self, request: Any, may_begin: Callable[[], bool], target: Callable[..., Any],
-                 on_result: Callable[..., Any], on_end: Callable[[], None]) -> None:
+                 on_result: Callable[..., Any], on_end: Callable[[], None], timer: Any) -> None:
         self.time_limit: Optional[float] = None  # only under gevent
         self._request, self._may_begin, self._target = request, may_begin, target
-        self._on_result, self._on_end = on_result, on_end
+        self._on_result, self._on_end, self._timer = on_result, on_end, timer
         self._runs = False
 
     def accept(self, *arguments: Any) -> None:
@@ -76,6 +76,7 @@ class Turn:
             if isinstance(error, Exception):  # the pool would report nothing
                 return ExceptionInfo()
             self._runs = False  # a pool reports a greenlet that it has killed as a success
+            self._timer.call_after(1.0, getattr(self._request, "settle_as_lost", int))  # a revoke comes first
             slots.forget(self._request)
             raise
 
