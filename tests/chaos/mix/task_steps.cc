@@ -119,6 +119,21 @@ void TheLifeOfALease(Story& s) {
   s.Call("GetTask", "task_id: 'a'").Is("task.state result result_problem", "TASK_STATE_ACKED at last cut");
 }
 
+void TasksThatMustNotRunTwice(Story& s) {
+  s.Call("EnqueueBatch", Tasks(2));
+  const std::string first = Take(s).Leases();
+  const std::string second = Take(s).Leases();
+  const std::string briefly = "lease_duration { seconds: 1 } no_retry: true";
+  s.Call("ExtendLease", first + briefly);
+  Story::Stream stream(&s, "Consume");
+  stream.Write(StrCat("start { queue: '$q' } extend { queue: '$q'", second, briefly, "}"));
+  stream.Read("extend");
+  stream.Close();
+  s.Await("GetQueueStats", "", kCounts, "0 0 0 2");
+  s.Call("Ack", first).Settled("results.status", 1);
+  ExpectCounts(s, "0 0 0 1");
+}
+
 void Backoffs(Story& s) {
   s.Call("CreateQueue", "settings { max_attempts: 3 retry_delay_max { nanos: 1000000 } }");
   s.Call("EnqueueBatch", Tasks(1));
@@ -288,6 +303,7 @@ std::vector<Step> TaskSteps() {
           {"Repeats", Repeats},
           {"TheDefaultQueue", TheDefaultQueue},
           {"TheLifeOfALease", TheLifeOfALease},
+          {"TasksThatMustNotRunTwice", TasksThatMustNotRunTwice},
           {"AConsumer", AConsumer},
           {"GroupsTakeTurns", GroupsTakeTurns},
           {"RandomWork", RandomWork},
