@@ -158,8 +158,8 @@ class AQueueGoes(unittest.TestCase):
             from fila._celery.link import Link
             signal.signal(signal.SIGINT, signal.default_int_handler)
             _child._PROGRAM = _child._PROGRAM.replace("serve()", "import os; os.kill(os.getppid(), 2); serve()")
-            def close_slowly(link, close=Link.close):
-                close(link)
+            def close_slowly(link, seconds, close=Link.close):
+                close(link, seconds)
                 replies._clock = types.SimpleNamespace(now=lambda: time.monotonic() + replies.EXIT_SECONDS)
             Link.close = close_slowly
             result = gated.delay('interrupted')
