@@ -74,6 +74,12 @@ def one_click_finds_the_last_election(page, _):
         page.browser.get("about:blank")
 
 
+def arrows_that_cross_keep_their_labels(page, _):
+    page.open("protocol")
+    found = page.browser.execute_async_script(script("crossing_arrows.js"))
+    assert found == [], found
+
+
 def an_election_outlasts_restarts_and_heartbeats(page, _):
     page.open("protocol")
     found = page.browser.execute_async_script(script("long_history.js"))
@@ -134,5 +140,5 @@ def a_node_that_was_cut_off_is_no_outage(page, _):
 
 
 TESTS = (a_task_is_followed, a_waiting_task_links_to_its_messages, one_click_finds_the_last_election,
-         an_election_outlasts_restarts_and_heartbeats, the_overview_shows_the_outages_of_the_cluster,
-         a_node_that_was_cut_off_is_no_outage)
+         arrows_that_cross_keep_their_labels, an_election_outlasts_restarts_and_heartbeats,
+         the_overview_shows_the_outages_of_the_cluster, a_node_that_was_cut_off_is_no_outage)

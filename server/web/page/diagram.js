@@ -46,7 +46,7 @@ export class Diagram {
   length = 0;         // in pixels along the time, as last drawn
   selected = null;
   hovered = null;
-  tidy = false;  // whether an arrow's label is left out if it would touch other words
+  tidy = false;  // whether the arrows' labels also stay clear of the words of events
   cuts = [];     // { time_ms, links }, in order: from each time on, exactly these links were cut
 
   constructor(canvas, history) {
@@ -95,7 +95,7 @@ export class Diagram {
     this.#relate();
     this.#drawArrows();
     // The words of events win: they either take their space first, or cover the labels.
-    this.space = this.tidy ? new LabelSpace() : null;
+    this.space = new LabelSpace();
     if (this.tidy) this.#drawEvents();
     if (this.zoom >= ZOOM.labels) this.#drawLabels();
     if (!this.tidy) this.#drawEvents();
@@ -247,7 +247,9 @@ export class Diagram {
       color: this.colors[item.algorithm],
       alpha: this.isRelated(item) ? 1 : UNRELATED_ALPHA * 2,
     }));
-    drawLabels(this.context, arrows,
+    const along = this.down ? 1 : 0;
+    const isInSight = ({start, end}) => end[along] > 0 && start[along] < this.length + GUTTER;
+    drawLabels(this.context, arrows.filter(isInSight),
         {lanes: [...this.lanes.values()], down: this.down, paper: this.colors.paper, space: this.space});
   }
 
@@ -319,7 +321,7 @@ export class Diagram {
       context.fillRect(left - 2, y + side - 11, wide + 4, 15);
       context.fillStyle = colors[item.algorithm];
       context.fillText(did, left, y + side);
-      this.space?.take({middle: [left + wide / 2, y + side - 4], width: wide});
+      this.space.take({middle: [left + wide / 2, y + side - 4], width: wide});
       free.set(`${item.node} ${side}`, left + wide + 8);
     }
     context.globalAlpha = 1;

@@ -18,9 +18,15 @@ export class LabelSpace {
   /** @type {Set<number>} */
   #taken = new Set();
 
-  /** @type {(label: Label) => boolean} */
-  isFree(label) {
-    return !cellsOf(label).some((cell) => this.#taken.has(cell));
+  // Takes the first of these places that is free, and returns it.
+  /** @type {<Place extends Label>(places: Iterable<Place>) => Place?} */
+  takeFirst(places) {
+    for (const place of places) {
+      if (cellsOf(place).some((cell) => this.#taken.has(cell))) continue;
+      this.take(place);
+      return place;
+    }
+    return null;
   }
 
   /** @type {(label: Label) => void} */
