@@ -23,6 +23,8 @@ inline constexpr uint32_t kFeatureLevel = 6;
 
 inline constexpr Feature kWebhookIds = {.level = 6, .name = "Webhook ids", .since = "0.7.0", .apply_version = 10};
 inline constexpr Feature kNoRetry = {.level = 6, .name = "Leases with no_retry", .since = "0.7.0", .apply_version = 10};
+inline constexpr Feature kOwnReasons = {
+    .level = 6, .name = "Reasons and stack traces for single leases", .since = "0.7.0", .apply_version = 10};
 inline constexpr Feature kReusedIds = {
     .level = 6, .name = "New tasks with the ids of cancelled or dead ones", .since = "0.7.0", .apply_version = 10};
 

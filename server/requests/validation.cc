@@ -21,9 +21,12 @@ namespace {
 enum class BadLeases { kRefuse, kFailAlone };
 
 // The bytes of a request that go into no command, and so don't count towards its limit.
-size_t CutBytes(const std::string& text) { return text.size() - std::min(text.size(), kReasonBytesMax); }
+size_t CutBytes(const std::string& text, size_t kept = kReasonBytesMax) {
+  return text.size() - std::min(text.size(), kept);
+}
 size_t CutBytes(const v1::LeaseRef& lease) {
-  return CutBytes(lease.result_problem()) + CutBytes(lease.progress().note()) +
+  return CutBytes(lease.result_problem()) + CutBytes(lease.progress().note()) + CutBytes(lease.reason()) +
+         CutBytes(lease.stack_trace(), kStackTraceBytesMax) +
          (lease.result().size() > kResultBytesMax ? lease.result().size() : 0);
 }
 
@@ -124,12 +127,26 @@ Refusal FillUpdate(const v1::AckRequest& request, const ApiSettings& settings, B
 Refusal FillRelease(const v1::NackRequest& request, const ApiSettings& settings, BadLeases bad,
                     storage::v1::Command* made) {
   if (Refusal refusal = CopyLeaseUpdate(request, settings, bad, made->mutable_release())) return refusal;
-  if (!IsZero(request.delay()) || !request.reason().empty()) {
+  const auto has_reason = [](const auto& message) { return !message.reason().empty(); };
+  if (!IsZero(request.delay()) || has_reason(request) || std::ranges::any_of(request.leases(), has_reason)) {
     return BadField("not_begun", "NOT_BEGUN_WITH_DELAY_OR_REASON", "can't be used with delay or reason");
   }
   if (request.reject()) return BadField("reject", "REJECT_WITH_DELAY_OR_NOT_BEGUN", "can't be used with not_begun");
   made->mutable_release()->set_by_holder(true);
   return std::nullopt;
+}
+
+// Leases can have their own reasons and stack traces. `nack` has all leases of the request.
+Refusal CopyOwnReasons(const v1::NackRequest& request, const ApiSettings& settings, storage::v1::NackCommand* nack) {
+  bool has_any = false;
+  for (int i = 0; i < request.leases_size(); ++i) {
+    const v1::LeaseRef& from = request.leases(i);
+    if (from.reason().empty() && from.stack_trace().empty()) continue;
+    has_any = true;
+    nack->mutable_leases(i)->set_reason(std::string(CutText(from.reason(), kReasonBytesMax)));
+    if (!request.snooze()) nack->mutable_leases(i)->set_stack_trace(CutMiddle(from.stack_trace(), kStackTraceBytesMax));
+  }
+  return has_any ? Require(kOwnReasons, settings) : std::nullopt;
 }
 
 Refusal FillUpdate(const v1::NackRequest& request, const ApiSettings& settings, BadLeases bad,
@@ -158,7 +175,7 @@ Refusal FillUpdate(const v1::NackRequest& request, const ApiSettings& settings, 
   if (!request.snooze()) made->mutable_nack()->set_stack_trace(CutMiddle(request.stack_trace(), kStackTraceBytesMax));
   made->mutable_nack()->set_snooze(request.snooze());
   made->mutable_nack()->set_whole_group(request.whole_group());
-  return std::nullopt;
+  return CopyOwnReasons(request, settings, made->mutable_nack());
 }
 
 Refusal FillUpdate(const v1::ExtendLeaseRequest& request, const ApiSettings& settings, BadLeases bad,

@@ -96,6 +96,7 @@ std::string SerializedUpdate(const Call& call, const Wish& wish) {
       command.mutable_nack()->set_delay_us(wish.delay);
       command.mutable_nack()->set_reject(call.marker % kNacksPerReject == 0);
       command.mutable_nack()->set_stack_trace(std::string(call.marker % 8, '.'));
+      if (call.marker % 3 == 0) command.mutable_nack()->mutable_leases(0)->set_stack_trace("its own");
       command.mutable_nack()->set_backoff(!wish.snooze && call.marker % 5 == 1);
       command.mutable_nack()->set_snooze(wish.snooze);
       command.mutable_nack()->set_whole_group(wish.whole_group);

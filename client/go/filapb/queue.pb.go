@@ -1676,8 +1676,12 @@ type LeaseRef struct {
 	// Optional: count your checkpoints from 1. One with a lower number than an earlier one of this lease is ignored, so a
 	// call that you have given up can't bring back an old checkpoint later.
 	CheckpointNumber uint64 `protobuf:"varint,7,opt,name=checkpoint_number,json=checkpointNumber,proto3" json:"checkpoint_number,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Only in Nack: this task's own reason, so that different failures can share a call. Empty: the request's.
+	Reason string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Only in Nack: this task's own stack trace. Empty: the request's.
+	StackTrace    string `protobuf:"bytes,9,opt,name=stack_trace,json=stackTrace,proto3" json:"stack_trace,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LeaseRef) Reset() {
@@ -1757,6 +1761,20 @@ func (x *LeaseRef) GetCheckpointNumber() uint64 {
 		return x.CheckpointNumber
 	}
 	return 0
+}
+
+func (x *LeaseRef) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *LeaseRef) GetStackTrace() string {
+	if x != nil {
+		return x.StackTrace
+	}
+	return ""
 }
 
 // Finishes tasks.
@@ -3435,7 +3453,7 @@ const file_fila_v1_queue_proto_rawDesc = "" +
 	"\bProgress\x12\x12\n" +
 	"\x04done\x18\x01 \x01(\x04R\x04done\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\x04R\x05total\x12\x12\n" +
-	"\x04note\x18\x03 \x01(\tR\x04note\"\x93\x02\n" +
+	"\x04note\x18\x03 \x01(\tR\x04note\"\xcc\x02\n" +
 	"\bLeaseRef\x12\x17\n" +
 	"\atask_id\x18\x01 \x01(\tR\x06taskId\x12\x1f\n" +
 	"\vlease_token\x18\x02 \x01(\x04R\n" +
@@ -3446,7 +3464,10 @@ const file_fila_v1_queue_proto_rawDesc = "" +
 	"\n" +
 	"checkpoint\x18\x06 \x01(\fH\x00R\n" +
 	"checkpoint\x88\x01\x01\x12+\n" +
-	"\x11checkpoint_number\x18\a \x01(\x04R\x10checkpointNumberB\r\n" +
+	"\x11checkpoint_number\x18\a \x01(\x04R\x10checkpointNumber\x12\x16\n" +
+	"\x06reason\x18\b \x01(\tR\x06reason\x12\x1f\n" +
+	"\vstack_trace\x18\t \x01(\tR\n" +
+	"stackTraceB\r\n" +
 	"\v_checkpoint\"M\n" +
 	"\n" +
 	"AckRequest\x12\x14\n" +

@@ -138,12 +138,13 @@ class TaskMachine {
                                  LeaseEnd end) const;
   // Whether it names the task's last lease, which is over, but in a way that lets an ack count.
   bool IsLateAck(const CachedQueue& queue, const TaskRow& row, const storage::v1::Lease& lease) const;
-  // With no_retry: the tasks whose leases have already expired die.
-  void StopRetries(const storage::v1::ExtendCommand& command);
+  // For an extension with no_retry that comes after the lease has expired: the task dies.
+  void StopRetry(CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row);
   void ExtendLease(CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row,
                    const storage::v1::ExtendCommand& command);
   // The task is leased. Its worker has lived to say this, so it is no suspect any more, as after a nack.
-  void Snooze(CachedQueue* queue, std::string_view task_id, TaskRow* row, const storage::v1::NackCommand& nack);
+  void Snooze(CachedQueue* queue, std::string_view task_id, TaskRow* row, const storage::v1::NackCommand& nack,
+              std::string_view reason);
   // Gives the delivery of a leased task back to the rates of its queue and group.
   void Refund(CachedQueue* queue, const TaskRow& row);
 

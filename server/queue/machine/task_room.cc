@@ -85,8 +85,7 @@ bool TaskMachine::AdmitResult(CachedQueue* queue, const storage::v1::Lease& leas
 void TaskMachine::Postpone(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
   storage::v1::NackCommand snooze;
   snooze.set_delay_us(kPostponeUs);
-  snooze.set_reason("disk space was too low for its result or next tasks");
-  Snooze(queue, task_id, row, snooze);
+  Snooze(queue, task_id, row, snooze, "disk space was too low for its result or next tasks");
   queue->row.growth += kWastedRunBytes;
 }
 

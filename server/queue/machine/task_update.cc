@@ -48,6 +48,11 @@ void KeepCheckpoint(const AppliedEntry& entry, const storage::v1::Lease& lease, 
   row->checkpoint = lease.checkpoint();
 }
 
+// A lease's own text replaces its nack's.
+std::string_view OwnOr(const AppliedEntry& entry, const std::string& own, const std::string& shared) {
+  return own.empty() || entry.version < kApplyVersionOfOwnReasons ? shared : own;
+}
+
 }  // namespace
 
 void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome* outcome) {
@@ -63,14 +68,15 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
             // An older build counts the attempt, so its version's rules must too.
             const bool snoozes = command.nack().snooze() && entry_.version >= kApplyVersionOfSnoozes;
             row->takes_late_ack = snoozes && entry_.version >= kApplyVersionOfLateAcks;
-            if (snoozes) return Snooze(queue, lease.task_id(), row, command.nack());
+            const std::string_view reason = OwnOr(entry_, lease.reason(), command.nack().reason());
+            if (snoozes) return Snooze(queue, lease.task_id(), row, command.nack(), reason);
             NoteProgress(lease, row);
             EndAttempt(queue, lease.task_id(), row,
                        {.end = AttemptEnd::kNacked,
-                        .reason = command.nack().reason(),
+                        .reason = reason,
                         .delay_us = command.nack().delay_us(),
                         .reject = command.nack().reject(),
-                        .stack_trace = command.nack().stack_trace(),
+                        .stack_trace = OwnOr(entry_, lease.stack_trace(), command.nack().stack_trace()),
                         .backoff = command.nack().backoff()});
           },
           outcome);
@@ -93,7 +99,6 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
           },
           outcome);
     case Command::kExtend:
-      StopRetries(command.extend());
       return UpdateEach(
           command.extend(), LeaseEnd::kNone,
           [&](CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row) {
@@ -173,6 +178,9 @@ void TaskMachine::UpdateEach(const List& command, LeaseEnd end, const Act& act,
       const bool held = ok && !command.by_holder() && !leases_.ReachedNobody(*queue, row, command.delivery());
       if (held) update->set_status(storage::v1::LEASE_STATUS_STALE);
     }
+    if constexpr (std::is_same_v<List, storage::v1::ExtendCommand>) {
+      if (command.no_retry() && update->status() == storage::v1::LEASE_STATUS_STALE) StopRetry(queue, lease, &row);
+    }
     if (update->status() == storage::v1::LEASE_STATUS_OK) {
       queues_.Touch(queue);
       act(queue, lease, &row);
@@ -214,18 +222,12 @@ bool TaskMachine::IsLateAck(const CachedQueue& queue, const TaskRow& row, const 
 
 // A worker was cut off just as it began a task, so the lease has expired and the task waits for its retry. Until
 // another worker has it, the news still keeps it from running twice.
-void TaskMachine::StopRetries(const storage::v1::ExtendCommand& command) {
-  if (!command.no_retry() || entry_.version < kApplyVersionOfNoRetry) return;
-  CachedQueue* queue = queues_.Find(command.queue());
-  if (queue == nullptr) return;
-  for (const storage::v1::Lease& lease : command.leases()) {
-    TaskRow row;
-    if (!states_.Find(*queue, lease.task_id(), &row) || row.state == TaskState::kDead) continue;
-    if (row.last_end != LeaseEnd::kExpired || !IsLateAck(*queue, row, lease)) continue;
-    states_.Leave(queue, &row);
-    row.no_retry = true;
-    states_.MarkDead(queue, lease.task_id(), &row);
-  }
+void TaskMachine::StopRetry(CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row) {
+  if (entry_.version < kApplyVersionOfNoRetry || row->state == TaskState::kDead) return;
+  if (row->last_end != LeaseEnd::kExpired || !IsLateAck(*queue, *row, lease)) return;
+  states_.Leave(queue, row);
+  row->no_retry = true;
+  states_.MarkDead(queue, lease.task_id(), row);
 }
 
 // A repeat changes nothing, because a later call may have extended the lease further.
@@ -245,7 +247,7 @@ void TaskMachine::ExtendLease(CachedQueue* queue, const storage::v1::Lease& leas
 }
 
 void TaskMachine::Snooze(CachedQueue* queue, std::string_view task_id, TaskRow* row,
-                         const storage::v1::NackCommand& nack) {
+                         const storage::v1::NackCommand& nack, std::string_view reason) {
   const int64_t until_us = Later(entry_.now_us, nack.delay_us());
   if (nack.whole_group()) gates_.Snooze(queue, row->lane, until_us);
   states_.Leave(queue, row);
@@ -256,7 +258,7 @@ void TaskMachine::Snooze(CachedQueue* queue, std::string_view task_id, TaskRow* 
     row->suspicion = Suspicion::kNone;
   }
   if (row->snoozes < UINT32_MAX) ++row->snoozes;
-  row->snooze_reason = CutText(nack.reason(), kAttemptReasonBytesMax);
+  row->snooze_reason = CutText(reason, kAttemptReasonBytesMax);
   ++hints_.counts.snoozed;
   states_.ReturnToQueue(queue, task_id, row, until_us);
 }

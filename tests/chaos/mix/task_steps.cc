@@ -134,6 +134,24 @@ void TasksThatMustNotRunTwice(Story& s) {
   ExpectCounts(s, "0 0 0 1");
 }
 
+void FailuresShareACall(Story& s) {
+  s.Call("EnqueueBatch", Tasks(4));
+  const auto pair = [&s] {
+    const std::string own = absl::StrReplaceAll(Take(s).Leases(), {{"{", "{ reason: 'own' stack_trace: 'mine'"}});
+    return StrCat(own, Take(s).Leases(), "reject: true reason: 'shared' stack_trace: 'ours'");
+  };
+  s.Call("Nack", pair()).Settled("results.status", 2);
+  const std::string second = pair();
+  Story::Stream stream(&s, "Consume");
+  stream.Write(StrCat("start { queue: '$q' } nack { queue: '$q'", second, "}"));
+  stream.Read("nack").Settled("nack.results.status", 2);
+  stream.Close();
+  for (int i = 0; i < 4; ++i) {
+    s.Call("GetTask", StrCat("task_id: '", i, "'"))
+        .Is("attempts.reason attempts.stack_trace", i % 2 == 0 ? "own mine" : "shared ours");
+  }
+}
+
 void Backoffs(Story& s) {
   s.Call("CreateQueue", "settings { max_attempts: 3 retry_delay_max { nanos: 1000000 } }");
   s.Call("EnqueueBatch", Tasks(1));
@@ -304,6 +322,7 @@ std::vector<Step> TaskSteps() {
           {"TheDefaultQueue", TheDefaultQueue},
           {"TheLifeOfALease", TheLifeOfALease},
           {"TasksThatMustNotRunTwice", TasksThatMustNotRunTwice},
+          {"FailuresShareACall", FailuresShareACall},
           {"AConsumer", AConsumer},
           {"GroupsTakeTurns", GroupsTakeTurns},
           {"RandomWork", RandomWork},

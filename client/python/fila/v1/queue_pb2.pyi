@@ -275,22 +275,26 @@ class ExtendLeaseResult(_message.Message):
     def __init__(self, task_id: _Optional[str] = ..., status: _Optional[_Union[AckStatus, str]] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., checkpoint_saved: bool = ...) -> None: ...
 
 class LeaseRef(_message.Message):
-    __slots__ = ["checkpoint", "checkpoint_number", "lease_token", "progress", "result", "result_problem", "task_id"]
+    __slots__ = ["checkpoint", "checkpoint_number", "lease_token", "progress", "reason", "result", "result_problem", "stack_trace", "task_id"]
     CHECKPOINT_FIELD_NUMBER: _ClassVar[int]
     CHECKPOINT_NUMBER_FIELD_NUMBER: _ClassVar[int]
     LEASE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
     RESULT_FIELD_NUMBER: _ClassVar[int]
     RESULT_PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    STACK_TRACE_FIELD_NUMBER: _ClassVar[int]
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
     checkpoint: bytes
     checkpoint_number: int
     lease_token: int
     progress: Progress
+    reason: str
     result: bytes
     result_problem: str
+    stack_trace: str
     task_id: str
-    def __init__(self, task_id: _Optional[str] = ..., lease_token: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., progress: _Optional[_Union[Progress, _Mapping]] = ..., checkpoint: _Optional[bytes] = ..., checkpoint_number: _Optional[int] = ...) -> None: ...
+    def __init__(self, task_id: _Optional[str] = ..., lease_token: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., progress: _Optional[_Union[Progress, _Mapping]] = ..., checkpoint: _Optional[bytes] = ..., checkpoint_number: _Optional[int] = ..., reason: _Optional[str] = ..., stack_trace: _Optional[str] = ...) -> None: ...
 
 class LeasedTask(_message.Message):
     __slots__ = ["attempt", "checkpoint", "deferred", "enqueue_time", "group", "headers", "last_attempt", "lease_deadline", "lease_duration", "lease_token", "no_reserve", "payload", "priority", "queue", "set", "snoozes", "task_id", "time_limit", "traceparent", "tracestate", "webhook_id"]

@@ -55,7 +55,8 @@ inline const std::map<std::string_view, std::string_view> kPinnedGrammar = {
     {"lease", R"(lease {$queue max_tasks: (1|2|3|30) $duration $worker (|$request) [3 (||||max_bytes: 100)]
         [5 (|||||text_only: true (|task_ids: '$old' task_ids: '$old' task_ids: '$old'))] [8 (||prefetch: 1)]})"},
     {"ack", "$held leases {$token (||||$worker) [3 (|result: 'r')] [5 (||result_problem: 'p')]}"},
-    {"nack", R"(nack {$held leases {$token $progress} (|delay_us: $span) reason: 'why' [3 (|||||reject: true)]
+    {"nack", R"(nack {$held leases {$token $progress [10 (||reason: 'own') (||stack_trace: 'mine')]}
+        (|delay_us: $span) reason: 'why' [3 (|||||reject: true)]
         [6 (|snooze: true whole_group: $bool)] [7 (|stack_trace: 'at (a|b)')] [8 backoff: $bool]})"},
     {"extend", "extend {$held leases {$token $progress} $duration [3 $call] [10 (||no_retry: true)]}"},
     {"release",

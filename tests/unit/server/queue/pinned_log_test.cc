@@ -39,8 +39,8 @@ constexpr Pin kPins[] = {
     {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 0.4.0
     {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 0.5.0
     {9, 0x8c2bf3018a8aa72f, 0xe8fb0b13f9a8af37, 0xc9c7d410e257772b, 0xb91f578ef067eed9},  // 0.6.0
-    {10, 0x8a02ea8dc398e7e0, 0x653897bc67e0158b, 0xad26aa883a3d748b, 0xecd8550e169578af},
-    {0, 0x78460ba8b05aa21f, 0xf2d7166f29a97aae, 0xa2e7547eccbdb1ff, 0xd00ed6e58d690c34},
+    {10, 0x4b91377502decc2d, 0xeaa6bacf67e6d9d1, 0x9b07626fa9c6a228, 0x2dbbae0f05e964c8},
+    {0, 0x411f7ab1f2caa0ec, 0x823f41c4145c0c05, 0xd42af525e246ffce, 0x97953d9392bff8a7},
 };
 static_assert(std::size(kPins) == kApplyVersion + 1, "each apply version needs a pin");
 

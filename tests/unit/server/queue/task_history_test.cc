@@ -295,6 +295,23 @@ TEST_F(TaskHistoryTest, ATaskKeepsItsNewestFiveTracesEachOnce) {
   EXPECT_EQ(std::ranges::count_if(table_.rows(), is_trace), 5);
 }
 
+TEST_F(TaskHistoryTest, ALeasesOwnReasonAndTraceReplaceItsNacks) {
+  Run({Enqueue({"a", "b", "c"})});
+  Command nack = Nack("a", TakeOne().token());
+  for (const char* id : {"b", "c"}) nack.MergeFrom(Nack(id, TakeOne().token()));
+  nack.mutable_nack()->set_reason("shared");
+  nack.mutable_nack()->set_stack_trace("ours");
+  nack.mutable_nack()->mutable_leases(0)->set_reason("own");
+  nack.mutable_nack()->mutable_leases(1)->set_stack_trace("mine");
+  Run({nack});
+  std::vector<std::string> kept;
+  for (const char* id : {"a", "b", "c"}) {
+    const auto attempt = ReadTask(table_, "q", id)->tasks(0).attempts(0);
+    kept.push_back(absl::StrCat(attempt.reason(), " ", attempt.stack_trace()));
+  }
+  EXPECT_THAT(kept, ElementsAre("own ours", "shared mine", "shared ours"));
+}
+
 TEST_F(TaskHistoryTest, ARestoreShiftsItsTimes) {
   Do(Task("a"));
   MapTable shifted;

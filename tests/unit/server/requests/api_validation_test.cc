@@ -335,6 +335,29 @@ TEST(ApiValidation, ClientsCantIdentifyALeaseByItsWorker) {
   EXPECT_EQ(PlanAckByWorker("", "w", &command)->reason, "TASK_ID_INVALID");
 }
 
+TEST(ApiValidation, TheOwnTextsOfALeaseAreCutAndTheRestCounts) {
+  std::string command;
+  v1::NackRequest nack;
+  v1::LeaseRef* lease = nack.add_leases();
+  lease->set_task_id("t");
+  lease->set_reason(std::string(5 << 20, 'r'));
+  lease->set_stack_trace(std::string(5 << 20, 's') + "end");
+  ASSERT_EQ(PlanNack(nack, kSettings, &command), std::nullopt);
+  storage::v1::Command made;
+  ASSERT_TRUE(made.ParseFromString(command));
+  const storage::v1::Lease& kept = made.nack().leases(0);
+  EXPECT_EQ(kept.reason().size(), 256U);
+  EXPECT_LE(kept.stack_trace().size(), 4096U);
+  EXPECT_TRUE(kept.stack_trace().ends_with("end"));
+  nack.set_not_begun(true);
+  EXPECT_EQ(PlanNack(nack, kSettings, &command)->reason, "NOT_BEGUN_WITH_DELAY_OR_REASON");
+  nack.set_not_begun(false);
+  lease->set_reason(kept.reason());
+  lease->set_stack_trace(kept.stack_trace());
+  while (nack.leases_size() < 1000) *nack.add_leases() = *lease;
+  EXPECT_EQ(PlanNack(nack, kSettings, &command)->reason, "REQUEST_TOO_LARGE");
+}
+
 TEST(ApiValidation, TheFieldsOfNackAndExtendAreLimited) {
   std::string command;
   v1::NackRequest nack;

@@ -135,6 +135,28 @@ TEST(VersionMix, OnlyAnExtensionWithNoRetryNeedsTheUpgrade) {
   }
 }
 
+TEST(VersionMix, OnlyTheOwnReasonsOfLeasesNeedTheUpgradeInANack) {
+  for (const Build& third : {kLast, kNew}) {
+    Observer node;
+    node.Connect(2, kNew);
+    node.Connect(3, third);
+    const auto refusal_of = [&node](const std::string& reason, const std::string& stack_trace) {
+      v1::NackRequest request;
+      request.set_reason("shared");
+      request.add_leases()->set_task_id("a");
+      request.mutable_leases(0)->set_reason(reason);
+      request.mutable_leases(0)->set_stack_trace(stack_trace);
+      std::string command;
+      const Refusal refusal = PlanNack(request, node.Settings(), &command);
+      return refusal ? refusal->reason : "";
+    };
+    const std::string expected = third.level < kNew.level ? "UPGRADE_NEEDED" : "";
+    EXPECT_EQ(refusal_of("", ""), "");
+    EXPECT_EQ(refusal_of("own", ""), expected);
+    EXPECT_EQ(refusal_of("", "mine"), expected);
+  }
+}
+
 TEST(VersionMix, TheRefusalNamesTheOldMember) {
   Observer node;
   node.Connect(2, kNew);
