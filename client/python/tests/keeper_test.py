@@ -23,7 +23,9 @@ from celery_stage import Shop
 from fila._celery import keeper, link
 from fila._celery.broker import Broker, queue_name
 from fila._celery.leases import Lease, Leases
+from fila._celery.tickets import now
 from fila._frames import await_frame, frame
+from fila.errors import Error
 from fila.v1 import admin_pb2, queue_pb2
 
 CLUSTER = Cluster((1,))
@@ -120,6 +122,54 @@ class Keepers(Case):
             await own._client.close()
 
         asyncio.run(fetch())
+
+    def check_failures(self, queue, refusal, sizes):
+        """Three tasks fail, each for its own reason. `sizes`: how many leases each nack must have."""
+        async def fail():
+            async def call(request):
+                nacks.append(len(request.leases))
+                if refusal and any(lease.reason for lease in request.leases):
+                    raise refusal
+                return await own._client.call(request)
+
+            own = keeper.Keeper(Broker.of(URL, {}, None, None), "", None)
+            leases = Leases(types.SimpleNamespace(call=call), "", None)
+            for task in (await own._client.call(own._request(queue, 3))).tasks:
+                leases.settle(Lease.of(task, own._broker, now()), link.FAIL, task.task_id, f"in {task.task_id}")
+            running = asyncio.create_task(leases.run())
+            await leases.all_settled()
+            running.cancel()
+            await own._client.close()
+
+        nacks, ids = [], [receipt.task_id for receipt in CLUSTER.client.enqueue_many(queue, ["", "", ""])]
+        asyncio.run(fail())
+        self.assertEqual(nacks, sizes)
+        for task_id in ids:
+            attempt, = CLUSTER.client.call(admin_pb2.GetTaskRequest(queue=queue, task_id=task_id)).attempts
+            self.assertEqual((attempt.reason, attempt.stack_trace), (task_id, f"in {task_id}"))
+
+    def test_report_different_failures_in_one_call(self):
+        self.check_failures("together", None, [3])
+
+    def test_report_each_failure_alone_if_the_cluster_refuses_them_together(self):
+        for reason in "UPGRADE_NEEDED", "REQUEST_TOO_LARGE":
+            self.check_failures(reason.lower(), Error("refused", reason=reason), [3, 1, 1, 1])
+
+    def test_prevent_the_retry_of_a_task_that_has_failed_after_its_lease_expired(self):
+        def stats():
+            return CLUSTER.client.call(admin_pb2.GetQueueStatsRequest(queue="expired"))
+
+        async def fail():
+            own = keeper.Keeper(Broker.of(f"{URL}&lease=1", {}, None, None), "", None)
+            task, = (await own._client.call(own._request("expired", 1))).tasks
+            await asyncio.to_thread(wait_until, "its lease has expired", lambda: not stats().leased)
+            own._leases.settle(lease := Lease.of(task, own._broker, now()), link.FAIL, "too late")
+            await own._leases._settle([lease])
+            await own._client.close()
+
+        CLUSTER.client.enqueue("expired", "")
+        asyncio.run(fail())
+        self.assertEqual(stats().dead, 1)
 
     def test_keep_nothing_of_ended_tasks(self):
         """In this process, with the test as the worker. The last tasks time out before they are settled."""

@@ -19,12 +19,12 @@ from fila.tasks import duration
 from fila.v1 import queue_pb2
 
 ABANDON = "abandon"  # a verdict: let the lease expire at once
-CALL_LEASES = 1000
+CALL_LEASES = 500  # their stack traces must fit into one request
 GATHER_SECONDS = 0.01  # between two rounds of acks, so that a busy worker makes few calls
 BEGIN_SECONDS = 0.005  # before the cluster hears that a task has begun; a quick one needs only its ack
 RETRY_SECONDS = 0.5
 FAILED = b"Celery has recorded a failure"  # a checkpoint
-_SETTLED_ALIKE = operator.attrgetter("queue", "verdict", "reason", "stack_trace", "delay")
+_SETTLED_ALIKE = operator.attrgetter("queue", "verdict", "delay")
 _EXTENDED_ALIKE = operator.attrgetter("queue", "seconds", "no_retry")
 _SETTLED = (queue_pb2.ACK_STATUS_OK, queue_pb2.ACK_STATUS_ALREADY_DONE)
 
@@ -54,7 +54,7 @@ class Lease:
     delay: float = 0.0  # of a snooze
     is_admitted: bool = False  # see Parking
     ends_at: float = math.inf  # at the earliest, by now()
-    no_retry: bool = False  # it runs, and Celery has acked it early
+    no_retry: bool = False  # Celery has acked it early, or it has failed for good
     has_failed: bool = False  # before a redrive
 
     @staticmethod
@@ -117,7 +117,7 @@ class Leases:
 
     def settle(self, lease: Lease, verdict: str, reason: str = "", stack_trace: str = "", delay: float = 0.0) -> None:
         lease.decide(verdict, reason, stack_trace, delay)
-        lease.no_retry &= verdict != UNBEGUN  # a process of the pool accepts even a task that it skips
+        lease.no_retry = verdict in (REJECT, FAIL)
         self._decided.put_nowait(lease)
         self._returning[lease.queue] += lease.verdict == UNBEGUN
 
@@ -156,7 +156,7 @@ class Leases:
         while True:
             leases = await _take_all(self._begun)
             await asyncio.sleep(BEGIN_SECONDS)
-            await self.extend_all(lease for lease in leases if lease in self.held and lease.verdict != ACK)
+            await self.extend_all(lease for lease in leases if not lease.verdict)
 
     async def _settle(self, batch: List[Lease]) -> None:
         await self._send_verdict(batch)
@@ -173,13 +173,18 @@ class Leases:
         try:
             response = await insist(lambda: self._client.call(settlement(batch)), what)
         except Error as error:
-            return log.error("%s: %s", what, error)
+            if len(batch) == 1 or error.reason not in ("UPGRADE_NEEDED", "REQUEST_TOO_LARGE"):
+                return log.error("%s: %s", what, error)
+            await asyncio.gather(*(self._send_verdict([lease]) for lease in batch))
+            return
         for lease, result in zip(batch, response.results):
             if lease.verdict == ACK and result.status not in _SETTLED:
                 _lose(lease)
             elif lease.verdict in (REQUEUE, RETRY) and result.dead and result.status in _SETTLED:
                 log.error("task %s in queue %s is now a dead letter, because it has no attempts left",
                           lease.task_id, lease.queue)
+        too_late = (lease for lease, result in zip(batch, response.results) if result.status not in _SETTLED)
+        await self.extend_all(lease for lease in too_late if lease.no_retry)  # or the expiry would retry it
 
     async def _keep_extending(self) -> None:
         while True:
@@ -260,6 +265,11 @@ def settlement(batch: List[Lease]) -> Any:
                                             lease_duration=duration(_policy.SHORTEST_LEASE))
     if first.verdict == UNBEGUN:
         return queue_pb2.NackRequest(queue=first.queue, leases=leases, not_begun=True)
-    return queue_pb2.NackRequest(queue=first.queue, leases=leases, reason=first.reason, stack_trace=first.stack_trace,
-                                 reject=first.verdict in (REJECT, FAIL), snooze=first.verdict == SNOOZE,
-                                 delay=duration(first.delay) if first.verdict in (REQUEUE, SNOOZE) else None)
+    request = queue_pb2.NackRequest(queue=first.queue, leases=leases, reject=first.verdict in (REJECT, FAIL),
+                                    delay=duration(first.delay) if first.verdict in (REQUEUE, SNOOZE) else None,
+                                    snooze=first.verdict == SNOOZE)
+    failures = [(lease.reason, lease.stack_trace) for lease in batch]
+    places: Iterable[Any] = request.leases if len(set(failures)) > 1 else [request]
+    for place, failure in zip(places, failures):
+        place.reason, place.stack_trace = failure
+    return request
