@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import pickle
+import selectors
 from typing import Any, Iterator, List, Tuple
 
 Frame = Tuple[Any, ...]
@@ -15,6 +16,13 @@ _READ_BYTES = 1 << 18
 def frame(*message: object) -> bytes:
     data = pickle.dumps(message)
     return len(data).to_bytes(_LENGTH_BYTES, "big") + data
+
+
+def is_readable(source: Any, seconds: float) -> bool:
+    """Waits for a frame, or for the other side's end."""
+    with selectors.DefaultSelector() as selector:
+        selector.register(source, selectors.EVENT_READ)
+        return bool(selector.select(seconds))
 
 
 def read_frame(source: Any) -> Frame:

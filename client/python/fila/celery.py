@@ -21,7 +21,7 @@ except ModuleNotFoundError as missing:
     raise ModuleNotFoundError(f"fila.celery needs Celery 5.2 or later: {missing}", name=missing.name) from None
 
 from fila import _clock, _process, _roster
-from fila._celery import broadcast_channel, broadcast_lines, broker, calls, channel, health, routes, tickets
+from fila._celery import broadcast_channel, broadcast_lines, broker, calls, health, routes, tickets
 from fila._celery.broadcast_jobs import shared_client
 from fila._celery.link import LOOK_SECONDS
 
@@ -113,11 +113,6 @@ def _prepare_worker(sender: Any, **_: Any) -> None:
         _roster.expect_children()
 
 
-def _note_worker(sender: Any, **_: Any) -> None:
-    channel.workers.append(sender)
-
-
 signals.worker_init.connect(_prepare_worker)
-signals.worker_ready.connect(_note_worker)
 signals.worker_process_shutdown.connect(broadcast_lines.flush)
 TRANSPORT_ALIASES["fila"] = "fila.celery:Transport"

@@ -112,6 +112,16 @@ class Waiting(Case):
         for result in first, second:
             shop.check_that_only_the_wanted_runs(result)
 
+    def test_one_whose_id_celery_cannot_read_is_a_dead_letter(self):
+        shop = self.deployment()
+        shop.app.control.revoke("['x']")
+        with shop.app.connection_for_write() as connection:
+            connection.Producer().publish([[], {}, {}], routing_key=shop.queue, headers={"task": "record", "id": ["x"]})
+        shop.send("record", "after it")
+        shop.worker("--pool=solo")
+        shop.wait_for("after it")
+        shop.until("it is a dead letter", lambda: shop.stats().dead == 1)
+
     def test_a_retry_a_later_link_and_a_member_of_a_chord_too(self):
         shop = self.deployment()
         shop.worker()

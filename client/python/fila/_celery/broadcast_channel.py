@@ -53,8 +53,7 @@ class Channel(channel.Channel):
         super().exchange_declare(exchange, type, *more, **options)
 
     def basic_publish(self, message: Raw, exchange: str, routing_key: str, **options: Any) -> None:
-        target = self._target(exchange)
-        if not target or target.role is Role.FANOUT:
+        if not (target := self._target(exchange)) or target.role is Role.FANOUT:
             super().basic_publish(message, exchange, routing_key, **options)  # to durable queues
         if not target:
             return
@@ -77,8 +76,7 @@ class Channel(channel.Channel):
 
     def queue_bind(self, queue: str, exchange: Optional[str] = None, routing_key: str = "", arguments: Any = None,
                    **options: Any) -> None:
-        target = self._target(exchange)
-        if not target or target.role is Role.FANOUT:
+        if not (target := self._target(exchange)) or target.role is Role.FANOUT:
             super().queue_bind(queue, exchange, routing_key, arguments, **options)
         if not target or (target.role is Role.FANOUT and queue not in self._transient):
             return
@@ -116,8 +114,7 @@ class Channel(channel.Channel):
 
     def basic_consume(self, queue: str, no_ack: bool, callback: Callable[[Any], object], consumer_tag: str,
                       **options: Any) -> None:
-        state = self._queues.get(queue)
-        if state:
+        if state := self._queues.get(queue):
             self._listen(state)
             state.consumers[consumer_tag] = Consumer(no_ack, callback)
             self.connection.watch(self)
@@ -131,8 +128,7 @@ class Channel(channel.Channel):
         super().basic_cancel(consumer_tag)
 
     def basic_get(self, queue: str, no_ack: bool = False, **options: Any) -> Any:
-        state = self._queues.get(queue)
-        if not state:
+        if not (state := self._queues.get(queue)):
             return super().basic_get(queue, no_ack, **options)
         self._listen(state)
         found: List[Any] = []
@@ -144,15 +140,13 @@ class Channel(channel.Channel):
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
         if not delivery_tag.startswith(TAG):
             return super().basic_ack(delivery_tag, multiple)
-        tags = list(self._received) if multiple and delivery_tag in self._received else [delivery_tag]
-        for tag in tags[:tags.index(delivery_tag) + 1]:
+        for tag in channel.tags_up_to(delivery_tag, self._received if multiple else ()):
             self._received.pop(tag, None)
 
     def basic_reject(self, delivery_tag: str, requeue: bool = False) -> None:
         if not delivery_tag.startswith(TAG):
             return super().basic_reject(delivery_tag, requeue)
-        received = self._received.pop(delivery_tag, None)
-        if received and requeue:
+        if (received := self._received.pop(delivery_tag, None)) and requeue:
             received[0].line.send(received[1], 2)
 
     def listening(self) -> Dict[Any, Callable[[], bool]]:

@@ -6,7 +6,6 @@ import _socket
 import atexit
 import contextlib
 import os
-import selectors
 import socket
 import threading
 import weakref
@@ -17,7 +16,7 @@ from fila._celery import broadcast_jobs, spawn
 from fila._celery.broadcast_jobs import CALL, DONE, POST, PUBLISH
 from fila._celery.broadcast_parts import Outgoing
 from fila._celery.link import START_SECONDS
-from fila._frames import Frame, frame, read_frame
+from fila._frames import Frame, frame, is_readable, read_frame
 from fila._settings import Settings
 
 STALL_SECONDS = 5.0  # for a job to take or finish a frame
@@ -73,9 +72,7 @@ class Line:
 
     def wait(self, seconds: float) -> bool:
         """Whether receive() has something."""
-        with selectors.DefaultSelector() as selector:
-            selector.register(self, selectors.EVENT_READ)
-            return bool(selector.select(seconds))
+        return is_readable(self, seconds)
 
     def receive(self) -> Optional[Frame]:
         """The next frame; None if the job has ended."""
@@ -96,8 +93,7 @@ class Line:
         with contextlib.closing(self):
             self._shut(socket.SHUT_WR)
             while self.fileno() >= 0 and (left := until - _clock.now()) > 0 and self.wait(left):
-                message = self.receive()
-                if not message:
+                if not (message := self.receive()):
                     break
                 on_frame(*message)
 

@@ -47,7 +47,7 @@ class Listener:
         seconds, problem = self.target.broker.settings.timeout, no_job()
         until = _clock.now() + seconds
         while self.line.wait(until - _clock.now() + (0.0 if self.has_answered else START_SECONDS)):
-            kind, *more = self._next() or (None,)
+            kind, *more = self._next()
             if kind == READY:
                 return self._note_ready()
             problem = more[0] if kind == PROBLEM else no_job()
@@ -62,7 +62,7 @@ class Listener:
 
     def receive(self, on_message: Callable[[bytes, int], bool], on_end: Callable[[], None]) -> bool:
         """Handles one frame. Returns what `on_message` does, or False."""
-        kind, *more = self._next() or (None,)
+        kind, *more = self._next()
         if kind == MESSAGE:
             return on_message(*more)
         if kind == MISSED:
@@ -82,10 +82,10 @@ class Listener:
                         self._missed, self.target.exchange)
             self._missed, self._reported_at = 0, _clock.now()
 
-    def _next(self) -> Optional[Tuple[Any, ...]]:
+    def _next(self) -> Tuple[Any, ...]:
         message = self.line.receive()
-        self.has_answered = self.has_answered or message is not None
-        return message
+        self.has_answered |= message is not None
+        return message or (None,)
 
     def _note_ready(self) -> None:
         if self.target in _off:

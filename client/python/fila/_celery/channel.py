@@ -4,17 +4,17 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import itertools
 import math
-import selectors
 import threading
-from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set, Tuple
+from typing import Any, Callable, Collection, Dict, List, NamedTuple, Optional, Set, Tuple
 
 from amqp.protocol import queue_declare_ok_t
 from celery.exceptions import WorkerShutdown, WorkerTerminate
 from kombu import exceptions
 from kombu.transport import virtual
 
-from fila import _clock, _policy, errors
+from fila import _clock, errors
 from fila._celery import broadcast_lines, calls, health, leftovers, link, notices, replies, revoke_keys, routes, tickets
 from fila._celery.broker import queue_name
 from fila._celery.leases import Lease, settlement
@@ -22,6 +22,7 @@ from fila._celery.link import Link, log
 from fila._celery.message import TASK_ID, Raw, from_payload, to_request
 from fila._celery.revoke_keys import Standing
 from fila._celery.routes import Arguments, Binding
+from fila._frames import is_readable
 from fila._ids import new_id
 from fila._stack_traces import stack_trace_of
 from fila._watchdog import exit_soon
@@ -30,8 +31,6 @@ from fila.v1 import admin_pb2, queue_pb2
 
 REQUEUED = "Celery has requeued it"
 QUICK_SECONDS = 0.003
-
-workers: List[Any] = []  # Celery's consumers in this process
 
 
 class Consumer(NamedTuple):
@@ -45,6 +44,10 @@ def lease_of(request: Any) -> Optional[Lease]:
     return getattr(getattr(request, "message", None), "fila_lease", None)
 
 
+def tags_up_to(last: str, tags: Collection[str]) -> List[str]:
+    return [*itertools.takewhile(last.__ne__, tags), last] if last in tags else [last]
+
+
 class Channel(virtual.Channel):  # type: ignore[misc]
     """As all channels of kombu, it is for one thread at a time."""
 
@@ -52,7 +55,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         super().__init__(connection, **options)
         self.link: Optional[Link] = None  # from the first consumer on
         self.routes = routes.of(connection.client)
-        self.count_slots: Optional[Callable[[], Tuple[int, int]]] = None  # free and all, if it brings a worker's tasks
+        self.worker: Any = None  # a slots.Slots, if the channel brings a worker's tasks
         self._tasks_read = 0
         self._is_reading = False  # a task may be neither on its way nor in a slot, so the credit is unknown
         self._credit = math.inf, 0  # as the keeper knows it; see link.py
@@ -204,7 +207,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
 
     def basic_cancel(self, consumer_tag: str) -> None:
         """The program's next call must find the messages that it has not read. A worker's loop must not wait."""
-        if self._cancel(consumer_tag) and self.link and not self._serves_worker():
+        if self._cancel(consumer_tag) and self.link and not self.worker:
             self.link.flush()
 
     def _cancel(self, consumer_tag: str) -> bool:
@@ -232,8 +235,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
                 return message
 
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
-        tags = list(self._unsettled) if multiple and delivery_tag in self._unsettled else [delivery_tag]
-        for tag in tags[:tags.index(delivery_tag) + 1]:
+        for tag in tags_up_to(delivery_tag, self._unsettled if multiple else ()):
             self._must_settle(tag, link.ACK)
 
     def basic_reject(self, delivery_tag: str, requeue: bool = False) -> None:
@@ -241,7 +243,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             return self._must_settle(delivery_tag, link.REJECT, link.REJECTED)
         lease = self._unsettled.get(delivery_tag)
         self._must_settle(delivery_tag, link.REQUEUE, REQUEUED)
-        if lease and not self._serves_worker():
+        if lease and not self.worker:
             # The program's next call must find the message. The keeper does the same, and insists if this fails.
             lease.decide(link.REQUEUE, REQUEUED)
             with self._errors(f"requeue a message in queue {lease.queue}"):
@@ -277,16 +279,14 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             health.report_failure(*task)
             exit_soon()  # even a cold shutdown waits for threads
             raise WorkerTerminate(1)
-        return bool(kind != link.BEAT and self._serves_worker())
+        return bool(kind != link.BEAT and self.worker)
 
     def close(self) -> None:
         if self.link and not self.link.inherited:
-            for worker in workers:  # under gevent, Celery before 5.5 forgets the acks of its last tasks
-                worker.perform_pending_operations()
             for tag in list(self._by_tag):  # or the keeper would take the returned tasks again
                 self._cancel(tag)
             self.connection.unwatch(self.link)
-            self.link.close(_ack_seconds() if self.count_slots else 0.0)
+            self.link.close(self.worker.ack_seconds() if self.worker else 0.0)
         self.link = None
         self._unsettled.clear()
         for queue in list(self._exclusive):
@@ -339,9 +339,9 @@ class Channel(virtual.Channel):  # type: ignore[misc]
 
     def _count_credit(self) -> Tuple[float, int]:
         read = self._tasks_read
-        if not self.count_slots or self._is_reading:
+        if not self.worker or self._is_reading:
             return self._credit
-        free, slots = self.count_slots()
+        free, slots = self.worker.count()
         return read + free, slots
 
     def _errors(self, what: str) -> "contextlib.AbstractContextManager[None]":
@@ -359,13 +359,8 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             self.link.send(link.PREFETCH, self._prefetch)
             self.connection.watch(self)
             if not health.is_worker:  # so that its start does not use up the timeout of drain_events()
-                with selectors.DefaultSelector() as selector:
-                    selector.register(self.link, selectors.EVENT_READ)
-                    selector.select(link.START_SECONDS)
+                is_readable(self.link, link.START_SECONDS)
         return self.link
-
-    def _serves_worker(self) -> bool:
-        return any(worker.task_consumer and worker.task_consumer.channel is self for worker in workers)
 
     def _consumer_of(self, queue: str) -> Optional[Consumer]:
         return next((consumer for consumer in self._by_tag.values() if consumer.queue == queue), None)
@@ -390,8 +385,6 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             return False
         if not (message := self._message(lease, payload, no_ack=consumer.no_ack)):
             return False
-        if lease.standing and health.is_worker and not consumer.no_ack:
-            _note_standing(message, lease.standing)
         if lease.ticket:
             lease.ticket.note(tickets.READING)
         if error := self._hand_over(message, consumer):
@@ -406,10 +399,12 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def _hand_over(self, message: Any, consumer: Consumer) -> Optional[Exception]:
         """Celery trusts the shape of a message. One without an id would end this worker, and then every other one."""
         try:
+            if self.worker:
+                self.worker.note_revoke(message)
             consumer.callback(message)
         except Exception as error:
             is_innocent = isinstance(error, (MemoryError, *self.connection.connection_errors))
-            if is_innocent or getattr(message, "fila_is_read", False) or not self._serves_worker():
+            if is_innocent or getattr(message, "fila_is_read", False) or not self.worker:
                 raise
             return error
         return None
@@ -429,17 +424,3 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             self._unsettled[lease.tag] = message.fila_lease = lease
             message.fila_broker = self.connection.broker
         return message
-
-
-def _note_standing(message: Any, standing: Standing) -> None:
-    """If the task is revoked already, Celery discards it now, instead of waiting for its ETA."""
-    from celery.worker import state  # late, because producers don't need the worker's modules
-    standing.inherit(message.properties)
-    if standing.is_revoked():
-        state.revoked.add(revoke_keys.celery_id_of(message.headers, message.properties))
-
-
-def _ack_seconds() -> float:
-    """A warm shutdown has no time limit, and a cold one has no time. Its exit code can be 0."""
-    from celery.worker import state
-    return _policy.stop_patience(math.inf if state.should_terminate is None or state.should_terminate is False else 0.0)

@@ -114,8 +114,7 @@ class Keeper:
         return job
 
     def _cancel(self, queue: str) -> None:
-        if queue in self._fetchers:
-            fetcher = self._fetchers.pop(queue)
+        if fetcher := self._fetchers.pop(queue, None):
             fetcher.cancel()
             self._leases.return_after(queue, fetcher)
             self._window.shed(lambda lease: lease.queue == queue)

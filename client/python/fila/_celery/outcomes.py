@@ -67,6 +67,7 @@ class Outcomes(request.Request):  # type: ignore[misc]
         super().send_event(type, **fields)
 
     def settle_as_lost(self) -> None:
+        self._why = "its greenlet was killed while it ran", ""
         self._settle(link.ACK if self.id in state.revoked else link.RETRY if self.task.acks_late else link.REJECT)
 
     def _announce_revoked(self, *arguments: Any) -> None:
@@ -95,7 +96,8 @@ class Outcomes(request.Request):  # type: ignore[misc]
             is_routine = not self.message.fila_broker.keep_failures or issubclass(info.type, throws)
             if isinstance(error, _EXPECTED) or self._is_fault and is_routine and not isinstance(error, _LOST):
                 self._verdict = link.ACK
-            self._why = raised_at(self.name, error, info.tb), as_stack_trace(info.traceback)
+            if self._verdict != link.ACK or not self.task.acks_on_failure_or_timeout:  # Celery then rejects it
+                self._why = raised_at(self.name, error, info.tb), as_stack_trace(info.traceback)
             yield
             if self._verdict == link.REJECT and self._is_fault and not info.internal:
                 self._verdict = link.FAIL

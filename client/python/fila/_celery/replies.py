@@ -135,8 +135,7 @@ class Backend(rpc.RPCBackend):  # type: ignore[misc]
 
 def enqueue(client: Client, request: queue_pb2.EnqueueRequest, seconds: Optional[float]) -> None:
     """For every message that a channel adds to a queue."""
-    reply = _storing.get()
-    if reply and "task" not in request.task.headers:
+    if (reply := _storing.get()) and "task" not in request.task.headers:
         return _send(client, request, reply, seconds)
     calls.call(client, request, seconds)
 

@@ -41,12 +41,10 @@ def celery_id_of(headers: Mapping[str, Any], properties: Mapping[str, Any]) -> A
 
 def label(message: Mapping[str, Any], broker: Broker) -> Mapping[str, str]:
     """The header that lets revoke() find the task. If a task sends it, this also notes SINCE in the message."""
-    celery_id = celery_id_of(message["headers"], message["properties"])
-    if celery_id is None:
+    if (celery_id := celery_id_of(message["headers"], message["properties"])) is None:
         return {}
     sender = _state.get_current_worker_task()
-    since = sender and (sender.request.properties or {}).get(SINCE)
-    if since:
+    if since := sender and (sender.request.properties or {}).get(SINCE):
         message["properties"][SINCE] = since
     return {HEADER: f"{scope_of(broker)}/{key_of(celery_id)}"}
 

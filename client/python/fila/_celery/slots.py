@@ -1,8 +1,9 @@
-"""Tells the keeper how many tasks the pool can start now, and handles those that wait for something else."""
+"""What a channel knows of its worker, such as how many tasks it can start now. Also handles tasks that must wait."""
 
 from __future__ import annotations
 
 import functools
+import math
 import time
 from typing import Any, Callable, Dict, Optional, Tuple
 
@@ -11,11 +12,13 @@ from celery.utils.time import maybe_make_aware
 from celery.worker import state
 from celery.worker.consumer import Tasks
 
+from fila import _policy
 from fila._arguments import SECONDS_MAX
 from fila._celery.channel import Channel, lease_of
 from fila._celery.link import SNOOZE
 from fila._celery.outcomes import Outcomes
 from fila._celery.rate_limits import Parking
+from fila._celery.revoke_keys import celery_id_of
 
 
 class Slots(bootsteps.StartStopStep):  # type: ignore[misc]
@@ -37,7 +40,22 @@ class Slots(bootsteps.StartStopStep):  # type: ignore[misc]
             if not getattr(consumer, "_maximum_prefetch_restored", True):  # it would wait for acks of its own
                 consumer.qos.value = consumer.initial_prefetch_count = consumer.max_prefetch_count
             self._channel = consumer.task_consumer.channel
-            self._channel.count_slots, self._parkings = self._count, {}
+            self._channel.worker, self._parkings = self, {}
+
+    def shutdown(self, consumer: Any) -> None:
+        consumer.perform_pending_operations()  # under gevent, Celery before 5.5 forgets the acks of its last tasks
+
+    def ack_seconds(self) -> float:
+        """A warm shutdown has no time limit, and a cold one has no time. Its exit code can be 0."""
+        is_warm = state.should_terminate is None or state.should_terminate is False
+        return _policy.stop_patience(math.inf if is_warm else 0.0)
+
+    def note_revoke(self, message: Any) -> None:
+        """If the task is revoked already, Celery discards it now, instead of waiting for its ETA."""
+        if standing := hasattr(message, "fila_lease") and message.fila_lease.standing:
+            standing.inherit(message.properties)
+            if standing.is_revoked():
+                state.revoked.add(celery_id_of(message.headers, message.properties))
 
     def _fire_timers(self, fire: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
         """Timers can start tasks, and they are the last thing that Celery's loop does before it sleeps."""
@@ -46,7 +64,7 @@ class Slots(bootsteps.StartStopStep):  # type: ignore[misc]
             self._channel.report_slots()
         return seconds
 
-    def _count(self) -> Tuple[int, int]:
+    def count(self) -> Tuple[int, int]:
         """Free slots, and all. Tasks that wait for a slot count against them, but not those that wait for a timer."""
         if self._consumer.controller.blueprint.state != bootsteps.RUN:
             return 0, 0

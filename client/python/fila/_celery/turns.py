@@ -13,10 +13,12 @@ from billiard.einfo import ExceptionInfo
 from fila import errors
 from fila._celery import slots
 from fila._celery.broadcast_lines import in_worker
+from fila._celery.outcomes import Outcomes
 from fila._celery.revoke_keys import CHECK_SECONDS, Standing, ask
 from fila._celery.tickets import Ticket
 
 REVOKED, ENDED = "revoked", "ended"  # instead of a task's outcome, which is a tuple
+KILLER_SECONDS = 1.0  # for whoever has killed a greenlet to settle its task, as a revoke does
 _pickled = functools.lru_cache(maxsize=1)(pickle.dumps)  # every task carries the broker, but few need it
 
 
@@ -76,7 +78,8 @@ class Turn:
             if isinstance(error, Exception):  # the pool would report nothing
                 return ExceptionInfo()
             self._runs = False  # a pool reports a greenlet that it has killed as a success
-            self._timer.call_after(1.0, getattr(self._request, "settle_as_lost", int))  # a revoke comes first
+            if isinstance(self._request, Outcomes):
+                self._timer.call_after(KILLER_SECONDS, self._request.settle_as_lost)
             slots.forget(self._request)
             raise
 
