@@ -18,7 +18,7 @@ from fila._celery.revoke_keys import CHECK_SECONDS, Standing, ask
 from fila._celery.tickets import Ticket
 
 REVOKED, ENDED = "revoked", "ended"  # instead of a task's outcome, which is a tuple
-KILLER_SECONDS = 1.0  # for whoever has killed a greenlet to settle its task, as a revoke does
+KILLED_SECONDS = 1.0  # before a killed greenlet counts as lost; a revoke settles its task sooner
 _pickled = functools.lru_cache(maxsize=1)(pickle.dumps)  # every task carries the broker, but few need it
 
 
@@ -79,7 +79,7 @@ class Turn:
                 return ExceptionInfo()
             self._runs = False  # a pool reports a greenlet that it has killed as a success
             if isinstance(self._request, Outcomes):
-                self._timer.call_after(KILLER_SECONDS, self._request.settle_as_lost)
+                self._timer.call_after(KILLED_SECONDS, self._request.settle_as_lost)
             slots.forget(self._request)
             raise
 
