@@ -59,8 +59,8 @@ def with_traceback(error: BaseException) -> str:
 
 def raised_at(task: str, error: BaseException, frames: Any) -> str:
     """For an error that has come from another process, apart from its traceback."""
-    place = _place_of(frames)
-    return shortened([f"{task}: {_summary(error)}"], WHOLE_BYTES - len(place.encode()))[0] + place
+    name, place = cut(task, PLACE_BYTES) + ": ", _place_of(frames)
+    return name + shortened([_summary(error)], WHOLE_BYTES - len((name + place).encode()))[0] + place
 
 
 def is_library(file: str) -> bool:
