@@ -1676,9 +1676,11 @@ type LeaseRef struct {
 	// Optional: count your checkpoints from 1. One with a lower number than an earlier one of this lease is ignored, so a
 	// call that you have given up can't bring back an old checkpoint later.
 	CheckpointNumber uint64 `protobuf:"varint,7,opt,name=checkpoint_number,json=checkpointNumber,proto3" json:"checkpoint_number,omitempty"`
-	// Only in Nack: this task's own reason, so that different failures can share a call. Empty: the request's.
+	// Only in Nack: this task's own reason, so that different failures can share a call. The first 256 bytes are kept.
+	// Empty: the request's.
 	Reason string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Only in Nack: this task's own stack trace. Empty: the request's.
+	// Only in Nack: this task's own stack trace. 4 KiB are kept, and count towards the request's size. Empty: the
+	// request's.
 	StackTrace    string `protobuf:"bytes,9,opt,name=stack_trace,json=stackTrace,proto3" json:"stack_trace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1,5 +1,6 @@
 """An ordinary Celery application for celery_test.py. Only the import of fila.celery knows about the broker."""
 
+import asyncio
 import ctypes
 import json
 import os
@@ -149,7 +150,7 @@ def fail(self, key, how="raise"):
             time.sleep(0.02)
         how = "raise"
     raise {"raise": ConnectionError("the database is down"), "throws": KeyError(key), "ignore": Ignore(),
-           "reject": Reject("no such customer"), "exit": SystemExit(3)}[how]
+           "reject": Reject("no such customer"), "exit": SystemExit(3), "cancel": asyncio.CancelledError()}[how]
 
 
 @app.task(name="errback")

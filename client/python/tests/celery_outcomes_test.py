@@ -18,6 +18,7 @@ import celery
 from celery_stage import Shop
 
 from fila._celery.broker import queue_name
+from fila._reasons import raised_at
 from fila.v1 import admin_pb2
 
 CLUSTER = Cluster((1,))
@@ -177,6 +178,21 @@ class Failures(Case):
         stage.wait_until_empty()
         self.assertCountEqual(stage.dead(), ["reject", "exit"])
 
+    def test_that_a_pool_reports_as_a_lost_process_get_no_extra_run(self):
+        stage = self.stage(task_acks_late=True, task_acks_on_failure_or_timeout=False)
+        for how in "throws", "cancel":
+            stage.fail(how, how)
+        stage.worker("--pool=threads", "--concurrency=1")
+        stage.wait_for("errback of cancel")
+        stage.wait_until_empty()
+        self.assertEqual((list(stage.dead()), stage.runs("cancel")), (["cancel"], [1]))
+        self.assertIn("CancelledError", stage.dead()["cancel"].reason)
+
+    def test_keep_the_name_of_their_task_however_long_the_error(self):
+        reason = raised_at("billing.refund", ValueError("the key 1234567 of users.email exists; " * 20), None)
+        self.assertRegex(reason, r"^billing\.refund: ValueError: the key")
+        self.assertLessEqual(len(reason), 256)
+
     def test_count_once_in_a_chord_although_they_are_redriven(self):
         def redrive():
             stage.until("it is dead", stage.dead)
@@ -240,9 +256,9 @@ class Slow(Case):
                 self.check_time_limit(pool)
 
     def test_a_cold_shutdown_leaves_a_dead_letter(self):
-        for pool in "prefork", "gevent":
+        for pool in "prefork", "gevent", "solo":
             with self.subTest(pool):
-                stage, worker = self.begin(pool, "&lease=3600")
+                stage, worker = self.begin(pool, "&lease=3600&keep_failures=false")
                 worker.send_signal(signal.SIGQUIT)
                 self.check_only_a_redrive_repeats_it(stage, "")
 
@@ -257,6 +273,12 @@ class Slow(Case):
         stage.let_end("stopping")
         stage.wait_until_empty()
         self.assertCountEqual(stage.dead(), ["late"])
+
+    def test_a_time_limit_that_is_no_number_leaves_a_dead_letter(self):
+        stage = self.stage()
+        stage.send("record", "text", task_id="text", time_limit="30")
+        stage.worker("--pool=gevent")
+        self.assertIn("TypeError", stage.until("it is dead", stage.dead)["text"].reason)
 
     def test_a_killed_greenlet_leaves_a_dead_letter(self):
         stage = self.stage()

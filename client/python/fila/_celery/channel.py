@@ -30,7 +30,7 @@ from fila.tasks import duration
 from fila.v1 import admin_pb2, queue_pb2
 
 REQUEUED = "Celery has requeued it"
-QUICK_SECONDS = 0.003
+QUICK_SECONDS = 0.003  # see forbid_retry()
 
 
 class Consumer(NamedTuple):
@@ -310,7 +310,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         """For a task that runs. If Celery's loop may wait, a quick task needs only its verdict."""
         if not (hub := may_wait and self.link and self.connection.hub):
             return self._report_begun([tag])
-        if not self._begun:  # one timer for all, because the loop sleeps after ten
+        if not self._begun:  # one timer for all, because the loop fires only ten timers before it sleeps
             hub.call_later(QUICK_SECONDS, self._report_begun, self._begun)
         self._begun.append(tag)
 
@@ -404,7 +404,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             consumer.callback(message)
         except Exception as error:
             is_innocent = isinstance(error, (MemoryError, *self.connection.connection_errors))
-            if is_innocent or getattr(message, "fila_is_read", False) or not self.worker:
+            if is_innocent or getattr(message, "fila_in_line", False) or not self.worker:
                 raise
             return error
         return None

@@ -61,7 +61,7 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
         if not has_line and not self._may_begin(request, in_pool=False):
             return None
         if has_line or "solo" in self._kinds:
-            request.message.fila_is_read = has_line  # a signal handler can raise while it waits for a greenlet
+            request.message.fila_in_line = has_line  # while it waits there, an error comes from a signal handler
             turn = Turn(request, lambda: not has_line or self._may_begin(request, in_pool=True), target,
                         options["callback"], self._report, self._consumer.timer)
             if "gevent" in self._kinds:  # its own limit would include the check

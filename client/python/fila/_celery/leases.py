@@ -11,7 +11,7 @@ from typing import Any, Awaitable, Callable, Counter, DefaultDict, Iterable, Ite
 
 from fila import _policy, aio
 from fila._celery.broker import Broker
-from fila._celery.link import ACK, FAIL, REJECT, REQUEUE, RETRY, SNOOZE, UNBEGUN, log
+from fila._celery.link import ACK, FAIL, REJECT, REJECTED, REQUEUE, RETRY, SNOOZE, UNBEGUN, log
 from fila._celery.revoke_keys import Standing
 from fila._celery.tickets import Ticket, now
 from fila.errors import Error, UpgradeNeeded
@@ -184,7 +184,7 @@ class Leases:
                 log.error("task %s in queue %s is now a dead letter, because it has no attempts left",
                           lease.task_id, lease.queue)
         too_late = (lease for lease, result in zip(batch, response.results) if result.status not in _SETTLED)
-        await self.extend_all(lease for lease in too_late if lease.no_retry)  # or the expiry would retry it
+        await self.extend_all(lease for lease in too_late if lease.no_retry)  # an expiry must not retry them
 
     async def _keep_extending(self) -> None:
         while True:
@@ -267,7 +267,7 @@ def settlement(batch: List[Lease]) -> Any:
         return queue_pb2.NackRequest(queue=first.queue, leases=leases, not_begun=True)
     request = queue_pb2.NackRequest(queue=first.queue, leases=leases, reject=first.verdict in (REJECT, FAIL),
                                     delay=duration(first.delay) if first.verdict in (REQUEUE, SNOOZE) else None,
-                                    snooze=first.verdict == SNOOZE)
+                                    snooze=first.verdict == SNOOZE, reason=REJECTED)
     failures = [(lease.reason, lease.stack_trace) for lease in batch]
     places: Iterable[Any] = request.leases if len(set(failures)) > 1 else [request]
     for place, failure in zip(places, failures):

@@ -26,7 +26,7 @@ class Outcomes(request.Request):  # type: ignore[misc]
     """Goes before the class of a request, which may be the application's own."""
 
     _verdict, _why = link.ACK, (link.REJECTED, "")
-    _is_fault = _is_settled = False
+    _is_fault = _is_settled = _is_cancelled = False
 
     def __init__(self, message: Any, **options: Any) -> None:
         super().__init__(message, **options)
@@ -48,10 +48,10 @@ class Outcomes(request.Request):  # type: ignore[misc]
     def on_failure(self, info: Any, *arguments: Any, **options: Any) -> None:
         if self._already_cancelled and not options.get("return_ok"):  # killed by a cold shutdown: the keeper settles it
             return
+        error = _error_in(info)
         # With acks_late, Celery then requeues a lost task. It records the failure only when that is final.
-        self.task.reject_on_worker_lost = not self._lease.last_attempt
-        error = info.exception.exc if type(info.exception).__name__ == "ExceptionWithTraceback" else info.exception
-        with self._failing(get_pickled_exception(error), info):
+        self.task.reject_on_worker_lost = isinstance(error, _LOST) and not self._lease.last_attempt
+        with self._failing(error, info):
             super().on_failure(info, *arguments, **options)
 
     def on_timeout(self, soft: bool, timeout: float) -> None:
@@ -65,6 +65,10 @@ class Outcomes(request.Request):  # type: ignore[misc]
         if type in ("task-succeeded", "task-retried"):
             self._verdict = link.ACK
         super().send_event(type, **fields)
+
+    def cancel(self, *arguments: Any, **options: Any) -> None:
+        self._is_cancelled = True  # the solo pool can't kill a task, and says so with an error inside the task
+        super().cancel(*arguments, **options)
 
     def settle_as_lost(self) -> None:
         self._why = "its greenlet was killed while it ran", ""
@@ -83,9 +87,10 @@ class Outcomes(request.Request):  # type: ignore[misc]
             self._settle()
 
     def _on_reject(self, _logger: Any, _errors: Any, requeue: bool) -> None:
-        self._verdict = (link.RETRY if self._is_fault else link.REQUEUE) if requeue else link.REJECT
-        if not self._is_fault:  # otherwise, Celery has yet to record it
-            self._settle()
+        if not self._is_fault:
+            self._settle(link.REQUEUE if requeue else link.REJECT)
+        elif requeue:  # Celery has yet to record the fault, so _failing() settles it
+            self._verdict = link.RETRY
 
     @contextlib.contextmanager
     def _failing(self, error: BaseException, info: Any) -> Iterator[None]:
@@ -93,10 +98,11 @@ class Outcomes(request.Request):  # type: ignore[misc]
         try:
             self._verdict, self._is_fault = link.REJECT, not isinstance(error, (*_EXPECTED, exceptions.Reject))
             throws: Any = self.task.throws if isinstance(self.task.throws, type) else tuple(self.task.throws or ())
-            is_routine = not self.message.fila_broker.keep_failures or issubclass(info.type, throws)
-            if isinstance(error, _EXPECTED) or self._is_fault and is_routine and not isinstance(error, _LOST):
+            is_listed = issubclass(info.type, throws) or isinstance(error, throws)  # pickling can change its class
+            is_routine = self._is_fault and (is_listed or not self.message.fila_broker.keep_failures)
+            if isinstance(error, _EXPECTED) or is_routine and not (self._is_cancelled or isinstance(error, _LOST)):
                 self._verdict = link.ACK
-            if self._verdict != link.ACK or not self.task.acks_on_failure_or_timeout:  # Celery then rejects it
+            else:
                 self._why = raised_at(self.name, error, info.tb), as_stack_trace(info.traceback)
             yield
             if self._verdict == link.REJECT and self._is_fault and not info.internal:
@@ -124,6 +130,14 @@ class Outcomes(request.Request):  # type: ignore[misc]
             meta = self.task.backend.get_task_meta(self.id, cache=False)
             return meta["status"] in ("SUCCESS", "FAILURE") and type(meta["result"]).__name__ != "NotRegistered"
         return False
+
+
+def _error_in(info: Any) -> Any:
+    """A pool reports an error such as gevent.Timeout, which is no Exception, as a lost process."""
+    error = info.exception.exc if type(info.exception).__name__ == "ExceptionWithTraceback" else info.exception
+    cause = error.__context__ if isinstance(error, exceptions.WorkerLostError) else None
+    is_raised = cause and not isinstance(cause, (Exception, *_LOST)) and type(cause).__name__ != "GreenletExit"
+    return cause if is_raised else get_pickled_exception(error)
 
 
 def _request_maker(*arguments: Any, **options: Any) -> Callable[..., Any]:

@@ -46,7 +46,7 @@ class Slots(bootsteps.StartStopStep):  # type: ignore[misc]
         consumer.perform_pending_operations()  # under gevent, Celery before 5.5 forgets the acks of its last tasks
 
     def ack_seconds(self) -> float:
-        """A warm shutdown has no time limit, and a cold one has no time. Its exit code can be 0."""
+        """A warm shutdown has no time limit, and a cold one has no time. should_terminate can be the exit code 0."""
         is_warm = state.should_terminate is None or state.should_terminate is False
         return _policy.stop_patience(math.inf if is_warm else 0.0)
 

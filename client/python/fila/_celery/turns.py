@@ -67,9 +67,9 @@ class Turn:
             self._request.on_accepted(*arguments)
 
     def run(self, *arguments: Any, **options: Any) -> Any:
-        timeout = sys.modules["gevent"].Timeout(self.time_limit) if self.time_limit else contextlib.nullcontext()
+        timeout: Any = contextlib.nullcontext()
         try:
-            with timeout:
+            with (timeout := sys.modules["gevent"].Timeout(self.time_limit) if self.time_limit else timeout):
                 return self._target(*arguments, **options) if self._runs else None
         except BaseException as error:
             if error is timeout:
