@@ -22,6 +22,7 @@ from fila._celery.broadcast_roles import Role, Target, celery_role, learn_event_
 from fila._celery.channel import Consumer
 from fila._celery.link import log
 from fila._celery.message import TASK_ID, Raw, from_payload, to_payload
+from fila._frames import is_readable
 from fila._ids import new_id
 
 TAG = "broadcast:"  # begins a delivery tag; no queue's name has a colon
@@ -133,7 +134,7 @@ class Channel(channel.Channel):
         self._listen(state)
         found: List[Any] = []
         for listener in state.listeners:
-            while not found and listener.line.wait(0):
+            while not found and is_readable(listener.line, 0):
                 self._receive_from(listener, Consumer(no_ack, found.append))
         return found[0] if found else None
 

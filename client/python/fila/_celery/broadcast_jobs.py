@@ -295,8 +295,7 @@ class _Posting:
         if not self._refusals:
             self._unreported = error
         if self._asks_first:  # a reply is rare, and somebody waits for it
-            pause = _backoff(self._refusals, REFUSED_SECONDS_FIRST, REFUSED_SECONDS_MOST)
-            self._refused_until = _clock.now() + pause
+            self._refused_until = _clock.now() + _backoff(self._refusals, REFUSED_SECONDS_FIRST, REFUSED_SECONDS_MOST)
         self._refusals += 1
 
 

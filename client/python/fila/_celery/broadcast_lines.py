@@ -8,7 +8,6 @@ import contextlib
 import os
 import socket
 import threading
-import weakref
 from typing import Any, Callable, Dict, Optional, Tuple
 
 from fila import _clock, _process, _roster, _settings, errors
@@ -26,7 +25,6 @@ LOOK_SECONDS = 0.5  # at least, between two looks for an outbox's problems
 # Not gevent's kind, which belongs to one thread. Windows has only the one of the module socket.
 _socket_pair: Callable[[], Tuple[_socket.socket, _socket.socket]] = getattr(_socket, "socketpair", socket.socketpair)
 worker_process = 0  # the id of a Celery worker's main process
-_lines: "weakref.WeakSet[Line]" = weakref.WeakSet()
 outboxes: Dict[object, Outbox] = {}  # of this process
 
 
@@ -43,9 +41,9 @@ class Line:
     """One job. If that can't start or has died, receive() says so. For one thread at a time."""
 
     def __init__(self, job: int, settings: Settings, channel: str, argument: object) -> None:
-        self._socket, theirs = _socket_pair()
-        self._socket.settimeout(STALL_SECONDS)
-        _lines.add(self)
+        self.socket, theirs = _socket_pair()
+        self.socket.settimeout(STALL_SECONDS)
+        spawn.socket_owners.add(self)
         with contextlib.closing(theirs), contextlib.suppress(OSError, RuntimeError):  # the latter while Python exits
             if _runs_jobs_itself():
                 theirs.setblocking(True)
@@ -56,33 +54,29 @@ class Line:
 
     def fileno(self) -> int:
         """Readable for as long as a frame waits. Negative after close(), and in a forked child."""
-        return self._socket.fileno()
+        return self.socket.fileno()
 
     def send(self, *message: object) -> bool:
         """False if the job has not taken it, which ends the job."""
         is_sent = False
         try:
             with contextlib.suppress(OSError):
-                self._socket.sendall(frame(*message))
+                self.socket.sendall(frame(*message))
                 is_sent = True
         finally:
             if not is_sent:  # half a frame may have gone out, also if a signal handler has raised
                 self._shut(socket.SHUT_RDWR)
         return is_sent
 
-    def wait(self, seconds: float) -> bool:
-        """Whether receive() has something."""
-        return is_readable(self, seconds)
-
     def receive(self) -> Optional[Frame]:
         """The next frame; None if the job has ended."""
         with contextlib.suppress(EOFError, OSError):
-            return read_frame(self._socket)
+            return read_frame(self.socket)
         return None
 
     def outcome(self, seconds: float) -> Any:
         with contextlib.closing(self):
-            kind, outcome = self.wait(seconds + START_SECONDS) and self.receive() or (None, no_job())
+            kind, outcome = is_readable(self, seconds + START_SECONDS) and self.receive() or (None, no_job())
         if kind != DONE:
             raise outcome
         return outcome
@@ -92,17 +86,17 @@ class Line:
         until = _clock.now() + END_SECONDS
         with contextlib.closing(self):
             self._shut(socket.SHUT_WR)
-            while self.fileno() >= 0 and (left := until - _clock.now()) > 0 and self.wait(left):
+            while self.fileno() >= 0 and (left := until - _clock.now()) > 0 and is_readable(self, left):
                 if not (message := self.receive()):
                     break
                 on_frame(*message)
 
     def close(self) -> None:
-        self._socket.close()
+        self.socket.close()
 
     def _shut(self, how: int) -> None:
         with contextlib.suppress(OSError):
-            self._socket.shutdown(how)
+            self.socket.shutdown(how)
 
 
 def no_job() -> errors.Error:
@@ -144,7 +138,7 @@ class Outbox:
                 line.send(*message)
             if _clock.now() >= self._look_at:
                 self._look_at = _clock.now() + LOOK_SECONDS
-                if line.wait(0) and (problem := line.receive()):
+                if is_readable(line, 0) and (problem := line.receive()):
                     self._on_refusal(problem[1])
 
     def flush(self) -> None:
@@ -167,11 +161,5 @@ def _before_fork() -> None:
         flush()
 
 
-def _after_fork() -> None:
-    outboxes.clear()
-    for line in list(_lines):
-        line.close()
-
-
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(before=_before_fork, after_in_child=_after_fork)
+    os.register_at_fork(before=_before_fork, after_in_child=outboxes.clear)

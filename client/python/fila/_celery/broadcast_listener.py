@@ -13,6 +13,7 @@ from fila._celery.broadcast_lines import Line, no_job
 from fila._celery.broadcast_parts import short_key
 from fila._celery.broadcast_roles import Role, Target
 from fila._celery.link import START_SECONDS, log
+from fila._frames import is_readable
 
 PREFIXES_MOST = 16
 REPORT_SECONDS = 60.0  # at least, between two warnings about lost messages
@@ -46,7 +47,7 @@ class Listener:
         """Raises errors.Error if the cluster refuses it, or does not take it within the timeout."""
         seconds, problem = self.target.broker.settings.timeout, no_job()
         until = _clock.now() + seconds
-        while self.line.wait(until - _clock.now() + (0.0 if self.has_answered else START_SECONDS)):
+        while is_readable(self.line, until - _clock.now() + (0.0 if self.has_answered else START_SECONDS)):
             kind, *more = self._next()
             if kind == READY:
                 return self._note_ready()
@@ -57,7 +58,7 @@ class Listener:
 
     def wait_for_first_try(self) -> None:
         """For a worker, which runs its tasks whatever happens here."""
-        if self.line.wait(self.target.broker.settings.timeout):
+        if is_readable(self.line, self.target.broker.settings.timeout):
             self.receive(lambda *_: False, lambda: None)
 
     def receive(self, on_message: Callable[[bytes, int], bool], on_end: Callable[[], None]) -> bool:

@@ -18,7 +18,6 @@ import contextlib
 import logging
 import os
 import threading
-import weakref
 
 from fila import _clock, _roster, _settings
 from fila._celery import spawn
@@ -36,7 +35,6 @@ LOOK_SECONDS = 1.0  # between two looks at the keeper
 START_SECONDS = 30.0  # that a keeper has to start, on top of `stuck`
 
 log = logging.getLogger("fila.celery")
-_links: "weakref.WeakSet[Link]" = weakref.WeakSet()
 
 
 class Link:
@@ -48,7 +46,6 @@ class Link:
     failed_starts = 0  # keepers in a row that have ended without a word
 
     def __init__(self, broker: Broker) -> None:
-        self.inherited = False  # this is a forked child, and the keeper belongs to its parent
         self._in_frame = False  # Celery 5.2 stops a worker with an exception from a signal handler, at any point
         self._close_seconds = broker.settings.timeout + EXIT_SECONDS  # the keeper first settles its last tasks
         self._sending = threading.RLock()  # Celery's signal handlers send too
@@ -56,19 +53,24 @@ class Link:
         self._postponed: "collections.deque[Frame]" = collections.deque()  # frames that flush() has read
         self._stuck, self._heard = broker.stuck, False
         self._silence, self._looked_at = -START_SECONDS, _clock.now()
-        self._socket, self._process = spawn.keeper(shared=broker.of_worker)
-        _links.add(self)
+        self.socket, self._process = spawn.keeper(shared=broker.of_worker)
+        spawn.socket_owners.add(self)
         self.send(broker, _settings.files, f"celery-{os.getpid()}@{host()}")
         self.send(VOTERS, broker.settings.servers, _roster.shared(broker.settings.servers))
 
     def fileno(self) -> int:
         """Readable for as long as a frame waits, because receive() reads no further than one."""
-        return self._socket.fileno()
+        return self.socket.fileno()
+
+    @property
+    def inherited(self) -> bool:
+        """Whether this is a forked child, and the keeper belongs to its parent."""
+        return self.fileno() < 0
 
     def send(self, *message: object) -> bool:
         with self._sending:
             try:
-                self._socket.sendall(frame(*message))
+                self.socket.sendall(frame(*message))
                 return True
             except OSError:  # a keeper that hangs stops reading, and half a frame may have gone out
                 self._process.kill()
@@ -100,7 +102,7 @@ class Link:
         with self._receiving, contextlib.suppress(EOFError, OSError):  # receive() reports that the keeper has ended
             if self.inherited or self._in_frame:
                 return
-            self._socket.settimeout(self._stuck or None)  # it may hang as it starts
+            self.socket.settimeout(self._stuck or None)  # it may hang as it starts
             request = FLUSH, new_id()
             self.send(*request)
             try:
@@ -113,11 +115,11 @@ class Link:
     def close(self, ack_seconds: float) -> None:
         """Waits until the keeper has settled all tasks. Acks get this long, if that exceeds the broker's timeout."""
         self.send(CLOSE, ack_seconds)
-        with self._socket, contextlib.suppress(EOFError, OSError):
-            self._socket.settimeout(max(self._close_seconds, ack_seconds + EXIT_SECONDS))
+        with self.socket, contextlib.suppress(EOFError, OSError):
+            self.socket.settimeout(max(self._close_seconds, ack_seconds + EXIT_SECONDS))
             while not self._in_frame:
                 self.receive()
-            while self._socket.recv(1 << 16):
+            while self.socket.recv(1 << 16):
                 pass
         self._process.wait()
         self._process.kill()
@@ -127,14 +129,14 @@ class Link:
     def _next_frame(self) -> Frame:
         self._in_frame = True
         try:
-            message = read_frame(self._socket)
+            message = read_frame(self.socket)
         except (EOFError, OSError):
             self._process.kill()
             raise
         self._in_frame, self._silence = False, 0.0
         if not self._heard:
             self._heard, Link.failed_starts = True, 0
-            self._socket.settimeout(self._stuck or None)
+            self.socket.settimeout(self._stuck or None)
         if message[0] == LOG:
             log.log(message[1], "%s", message[2])
         elif message[0] == VOTERS:
@@ -142,14 +144,3 @@ class Link:
             _roster.tell_children()
             log.info("Fila's voters are now at %s", ", ".join(message[2].addresses) or "the broker's URL")
         return message
-
-
-def _after_fork() -> None:
-    """The keeper learns from the end of the socket that its worker has died, so no child may keep that open."""
-    for link in list(_links):
-        link.inherited = True
-        link._socket.close()
-
-
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_after_fork)

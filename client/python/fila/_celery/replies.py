@@ -73,8 +73,7 @@ class _OwnQueue:
         return until
 
     def _decline(self, until: float) -> None:
-        markers = [_marker(self.name, _id_of_result(task)) for task in list(self.awaited)]
-        if markers:
+        if markers := [_marker(self.name, _id_of_result(task)) for task in list(self.awaited)]:
             with contextlib.suppress(errors.Conflict):  # the result has come
                 self._call(markers.pop(), until)
         if markers:  # a batch can't create a temporary queue, but finds that of the first marker

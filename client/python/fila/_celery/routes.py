@@ -55,8 +55,7 @@ class Routes:
         self._exchanges[name] = kind or "direct", arguments or {}
 
     def declare_queue(self, name: str, arguments: Mapping[str, Any]) -> None:
-        unused = [key for key, value in arguments.items() if key != "x-max-priority" or int(value) > PRIORITY_MAX]
-        if unused:
+        if unused := [key for key, value in arguments.items() if key != "x-max-priority" or int(value) > PRIORITY_MAX]:
             self._unused[name] = unused
 
     def bind(self, binding: Binding) -> None:

@@ -10,7 +10,8 @@ import _socket
 import os
 import socket
 import threading
-from typing import Callable, Dict, Optional, Tuple
+import weakref
+from typing import Any, Callable, Dict, Optional, Tuple
 
 from fila._celery import tickets
 from fila._child import Child, check_platform
@@ -36,6 +37,7 @@ class _Process:
             their_door.close()
 
 
+socket_owners: "weakref.WeakSet[Any]" = weakref.WeakSet()  # each has a `socket` to a keeper or a job
 _shared: Optional[_Process] = None
 _locks: Dict[int, threading.RLock] = {}  # by process; made late, so that it is gevent's kind if need be
 
@@ -97,5 +99,12 @@ def _forget() -> None:
     _shared = None
 
 
+def _after_fork() -> None:
+    """A keeper learns from the end of its socket that the worker has died, so no child may keep that open."""
+    _forget()
+    for owner in list(socket_owners):
+        owner.socket.close()
+
+
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_forget)
+    os.register_at_fork(after_in_child=_after_fork)
