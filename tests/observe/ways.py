@@ -160,7 +160,8 @@ def expiring(stage: Stage) -> Steps:
 def dropped_before_they_are_due(stage: Stage) -> Steps:
     stage.create("--expired", "drop", "--ttl", "30s")
     while True:
-        stage.add(20, delay="3600s")
+        stage.add(20)
+        stage.send("nack", stage.take(20), snooze=True, delay="3600s")
         yield
 
 
