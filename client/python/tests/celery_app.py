@@ -131,6 +131,13 @@ def hold_the_gil(key, seconds):
     ctypes.PyDLL(None).sleep(seconds)
 
 
+class Refusal(Exception):
+    """Pickling can't restore it."""
+
+    def __init__(self, status, body):
+        super().__init__(f"{status}: {body}")
+
+
 @app.task(name="fail", bind=True, throws=KeyError, max_retries=1)
 def fail(self, key, how="raise"):
     """Until the test lets it end."""
@@ -150,12 +157,14 @@ def fail(self, key, how="raise"):
             time.sleep(0.02)
         how = "raise"
     raise {"raise": ConnectionError("the database is down"), "throws": KeyError(key), "ignore": Ignore(),
-           "reject": Reject("no such customer"), "exit": SystemExit(3), "cancel": asyncio.CancelledError()}[how]
+           "reject": Reject("no such customer"), "exit": SystemExit(3), "cancel": asyncio.CancelledError(),
+           "unpicklable": Refusal(503, "busy")}[how]
 
 
 @app.task(name="errback")
 def errback(request, error, _):
     note(f"errback of {request.args[0]}", error=type(error).__name__)
+    time.sleep(1.5 * (request.args[0] == "slow errback"))
 
 
 @signals.task_postrun.connect

@@ -180,13 +180,21 @@ class Failures(Case):
 
     def test_that_a_pool_reports_as_a_lost_process_get_no_extra_run(self):
         stage = self.stage(task_acks_late=True, task_acks_on_failure_or_timeout=False)
-        for how in "throws", "cancel":
-            stage.fail(how, how)
+        stage.create(max_attempts=2)
+        stage.fail("throws", "throws")
+        stage.fail("slow errback", "cancel")
         stage.worker("--pool=threads", "--concurrency=1")
-        stage.wait_for("errback of cancel")
         stage.wait_until_empty()
-        self.assertEqual((list(stage.dead()), stage.runs("cancel")), (["cancel"], [1]))
-        self.assertIn("CancelledError", stage.dead()["cancel"].reason)
+        self.assertEqual((list(stage.dead()), stage.runs("slow errback")), (["slow errback"], [1]))
+        self.assertIn("CancelledError", stage.dead()["slow errback"].reason)
+
+    def test_that_cannot_be_pickled_are_dead_letters_too(self):
+        stage = self.stage()
+        stage.fail("unpicklable", "unpicklable")
+        stage.worker("--pool=threads")
+        attempt = stage.until("it is dead", stage.dead)["unpicklable"]
+        self.assertIn("Refusal", attempt.reason)
+        self.assertIn("503: busy", attempt.stack_trace)
 
     def test_keep_the_name_of_their_task_however_long_the_error(self):
         reason = raised_at("billing.refund", ValueError("the key 1234567 of users.email exists; " * 20), None)

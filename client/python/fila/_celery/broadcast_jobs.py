@@ -219,10 +219,8 @@ class _Posting:
     """
 
     def __init__(self, application: _Application, client: Client, channel: str, *, asks_first: bool) -> None:
-        self._application = application
-        self._client = client
-        self._channel = channel
-        self._asks_first = asks_first
+        self._application, self._client = application, client
+        self._channel, self._asks_first = channel, asks_first
         self._lock = threading.Lock()
         self._held: List[Outgoing] = []
         self._held_bytes = 0

@@ -11,7 +11,7 @@ import types
 from typing import Any, Callable, Iterator
 
 from celery import exceptions
-from celery.utils.serialization import get_pickled_exception
+from celery.utils.serialization import create_exception_cls, get_pickled_exception
 from celery.worker import request, state, strategy
 
 from fila._celery import link, tickets
@@ -26,7 +26,8 @@ class Outcomes(request.Request):  # type: ignore[misc]
     """Goes before the class of a request, which may be the application's own."""
 
     _verdict, _why = link.ACK, (link.REJECTED, "")
-    _is_fault = _is_settled = _is_cancelled = False
+    _is_fault = _is_settled = False
+    _never_routine: Any = _LOST
 
     def __init__(self, message: Any, **options: Any) -> None:
         super().__init__(message, **options)
@@ -67,12 +68,13 @@ class Outcomes(request.Request):  # type: ignore[misc]
         super().send_event(type, **fields)
 
     def cancel(self, *arguments: Any, **options: Any) -> None:
-        self._is_cancelled = True  # the solo pool can't kill a task, and says so with an error inside the task
+        self._never_routine = *_LOST, NotImplementedError  # the solo pool raises that in the task that it can't kill
         super().cancel(*arguments, **options)
 
     def settle_as_lost(self) -> None:
-        self._why = "its greenlet was killed while it ran", ""
-        self._settle(link.ACK if self.id in state.revoked else link.RETRY if self.task.acks_late else link.REJECT)
+        if not self._is_fault:  # otherwise, its pool has reported it, and an errback may still be running
+            self._why = "its greenlet was killed while it ran", ""
+            self._settle(link.ACK if self.id in state.revoked else link.RETRY if self.task.acks_late else link.REJECT)
 
     def _announce_revoked(self, *arguments: Any) -> None:
         try:
@@ -100,7 +102,7 @@ class Outcomes(request.Request):  # type: ignore[misc]
             throws: Any = self.task.throws if isinstance(self.task.throws, type) else tuple(self.task.throws or ())
             is_listed = issubclass(info.type, throws) or isinstance(error, throws)  # pickling can change its class
             is_routine = self._is_fault and (is_listed or not self.message.fila_broker.keep_failures)
-            if isinstance(error, _EXPECTED) or is_routine and not (self._is_cancelled or isinstance(error, _LOST)):
+            if isinstance(error, _EXPECTED) or is_routine and not isinstance(error, self._never_routine):
                 self._verdict = link.ACK
             else:
                 self._why = raised_at(self.name, error, info.tb), as_stack_trace(info.traceback)
@@ -134,7 +136,9 @@ class Outcomes(request.Request):  # type: ignore[misc]
 
 def _error_in(info: Any) -> Any:
     """A pool reports an error such as gevent.Timeout, which is no Exception, as a lost process."""
-    error = info.exception.exc if type(info.exception).__name__ == "ExceptionWithTraceback" else info.exception
+    if type(error := get_pickled_exception(info.exception)).__name__ == "ExceptionWithTraceback":
+        # If the error can't be pickled, Celery 5.2 keeps only its class.
+        error = error.exc if hasattr(error, "exc") else create_exception_cls(info.type.__name__, __name__)()
     cause = error.__context__ if isinstance(error, exceptions.WorkerLostError) else None
     is_raised = cause and not isinstance(cause, (Exception, *_LOST)) and type(cause).__name__ != "GreenletExit"
     return cause if is_raised else get_pickled_exception(error)
