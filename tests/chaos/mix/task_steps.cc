@@ -134,18 +134,33 @@ void TasksThatMustNotRunTwice(Story& s) {
   ExpectCounts(s, "0 0 0 1");
 }
 
+// Only a nack keeps a lease's own reason and stack trace. The other calls accept them.
 void FailuresShareACall(Story& s) {
-  s.Call("EnqueueBatch", Tasks(4));
-  const auto pair = [&s] {
-    const std::string own = absl::StrReplaceAll(Take(s).Leases(), {{"{", "{ reason: 'own' stack_trace: 'mine'"}});
-    return StrCat(own, Take(s).Leases(), "reject: true reason: 'shared' stack_trace: 'ours'");
+  s.Call("EnqueueBatch", Tasks(7));
+  const auto own = [&s] {
+    return absl::StrReplaceAll(Take(s).Leases(), {{"{", "{ reason: 'own' stack_trace: 'mine'"}});
+  };
+  const auto pair = [&] {
+    const std::string first = own();
+    return StrCat(first, Take(s).Leases(), "reject: true reason: 'shared' stack_trace: 'ours'");
   };
   s.Call("Nack", pair()).Settled("results.status", 2);
   const std::string second = pair();
+  const std::string streamed = own();
   Story::Stream stream(&s, "Consume");
   stream.Write(StrCat("start { queue: '$q' } nack { queue: '$q'", second, "}"));
   stream.Read("nack").Settled("nack.results.status", 2);
+  stream.Write(StrCat("extend {", streamed, "lease_duration { seconds: 3600 } }"));
+  stream.Read("extend").Settled("extend.results.status", 1);
+  stream.Write(StrCat("ack {", streamed, "}"));
+  stream.Read("ack").Settled("ack.results.status", 1);
   stream.Close();
+  const std::string called = own();
+  s.Call("ExtendLease", called + "lease_duration { seconds: 3600 }").Settled("results.status", 1);
+  s.Call("Ack", called).Settled("results.status", 1);
+  s.Call("CompleteAndEnqueue",
+         absl::StrReplaceAll(own(), {{"leases {", "lease {"}}) + "follow_ups { queue: '$q' task {} }")
+      .Settled("status", 1);
   for (int i = 0; i < 4; ++i) {
     s.Call("GetTask", StrCat("task_id: '", i, "'"))
         .Is("attempts.reason attempts.stack_trace", i % 2 == 0 ? "own mine" : "shared ours");
