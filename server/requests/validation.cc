@@ -136,6 +136,13 @@ Refusal FillRelease(const v1::NackRequest& request, const ApiSettings& settings,
   return std::nullopt;
 }
 
+// From a request or one of its leases. A snooze is no failure, so it has no stack trace.
+template <typename From, typename To>
+void CopyReason(const v1::NackRequest& request, const From& from, To* to) {
+  to->set_reason(std::string(CutText(from.reason(), kReasonBytesMax)));
+  if (!request.snooze()) to->set_stack_trace(CutMiddle(from.stack_trace(), kStackTraceBytesMax));
+}
+
 // Leases can have their own reasons and stack traces. `nack` has all leases of the request.
 Refusal CopyOwnReasons(const v1::NackRequest& request, const ApiSettings& settings, storage::v1::NackCommand* nack) {
   bool has_any = false;
@@ -143,8 +150,7 @@ Refusal CopyOwnReasons(const v1::NackRequest& request, const ApiSettings& settin
     const v1::LeaseRef& from = request.leases(i);
     if (from.reason().empty() && from.stack_trace().empty()) continue;
     has_any = true;
-    nack->mutable_leases(i)->set_reason(std::string(CutText(from.reason(), kReasonBytesMax)));
-    if (!request.snooze()) nack->mutable_leases(i)->set_stack_trace(CutMiddle(from.stack_trace(), kStackTraceBytesMax));
+    CopyReason(request, from, nack->mutable_leases(i));
   }
   return has_any ? Require(kOwnReasons, settings) : std::nullopt;
 }
@@ -171,8 +177,7 @@ Refusal FillUpdate(const v1::NackRequest& request, const ApiSettings& settings, 
   made->mutable_nack()->set_backoff(request.backoff() ||
                                     !(request.has_delay() || request.reject() || request.snooze()));
   made->mutable_nack()->set_reject(request.reject());
-  made->mutable_nack()->set_reason(std::string(CutText(request.reason(), kReasonBytesMax)));
-  if (!request.snooze()) made->mutable_nack()->set_stack_trace(CutMiddle(request.stack_trace(), kStackTraceBytesMax));
+  CopyReason(request, request, made->mutable_nack());
   made->mutable_nack()->set_snooze(request.snooze());
   made->mutable_nack()->set_whole_group(request.whole_group());
   return CopyOwnReasons(request, settings, made->mutable_nack());
