@@ -85,11 +85,19 @@ absl::Status CheckPeersKnown(const NodeConfig& config) {
   return absl::OkStatus();
 }
 
+// Beyond loopback, a node must know who calls. TLS alone identifies only the node, and tokens alone can be overheard.
 absl::Status CheckBind(const NodeConfig& config) {
-  if (OnLoopback(config) || config.allow_insecure_bind || !config.tls_cert.empty()) return absl::OkStatus();
+  const bool has_tls = !config.tls_cert.empty();
+  const bool knows_callers = !config.auth_file.empty() || config.tls_client_auth == "require";
+  if (OnLoopback(config) || config.allow_insecure_bind || (has_tls && knows_callers)) return absl::OkStatus();
+  const char* const lack =
+      has_tls         ? "TLS alone lets anyone use this node: set --auth_file for tokens, or --tls_client_auth require"
+      : knows_callers ? "without TLS, they can read the callers' tokens: set --tls_cert and --tls_key"
+                      : "anyone who does can use this node: set --tls_cert, --tls_key and --auth_file";
   return absl::InvalidArgumentError(absl::StrCat(
-      "--host ", config.host, " lets other machines connect, and anyone who does can use this node: set ",
-      "--tls_cert and --tls_key, or --host 127.0.0.1, or in a private network --allow_insecure_bind true"));
+      "--host ", config.host, " lets other machines connect, and ", lack,
+      ". `make-certificates.sh cluster DIR HOST...` makes all that a cluster needs; see docs/operate/production.md. ",
+      "Or set --host 127.0.0.1, or in a private network --allow_insecure_bind true"));
 }
 
 // JSON clients can't use TLS.

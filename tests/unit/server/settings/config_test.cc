@@ -189,12 +189,28 @@ TEST(Config, WithTlsOtherHostsAreAllowedButNotForPlainText) {
   const std::pair<std::string, std::string> host = {"host", "0.0.0.0"};
   const std::pair<std::string, std::string> cert = {"tls_cert", "c"};
   const std::pair<std::string, std::string> key = {"tls_key", "k"};
-  const absl::StatusOr<NodeConfig> config = Configure({host, cert, key});
+  const std::pair<std::string, std::string> auth = {"auth_file", "a"};
+  const absl::StatusOr<NodeConfig> config = Configure({host, cert, key, auth});
   ASSERT_TRUE(config.ok()) << config.status();
   EXPECT_EQ(config->json_port, 0) << "JSON lines are plain text";
-  EXPECT_THAT(ErrorOf({host, cert, key, {"json_port", "8000"}}), HasSubstr("--json_port 0"));
+  EXPECT_THAT(ErrorOf({host, cert, key, auth, {"json_port", "8000"}}), HasSubstr("--json_port 0"));
   EXPECT_TRUE(Configure({host, cert, key, {"json_port", "8000"}, {"allow_insecure_bind", "true"}}).ok());
   EXPECT_EQ(Configure({cert, key})->json_port, 8000) << "loopback";
+}
+
+TEST(Config, BeyondLoopbackANodeMustKnowItsCallers) {
+  const std::pair<std::string, std::string> cert = {"tls_cert", "c"};
+  const std::pair<std::string, std::string> key = {"tls_key", "k"};
+  for (const char* name : {"0.0.0.0", "::", "192.0.2.1", "node.example"}) {
+    const std::pair<std::string, std::string> host = {"host", name};
+    EXPECT_THAT(ErrorOf({host}), HasSubstr("set --tls_cert, --tls_key and --auth_file"));
+    EXPECT_THAT(ErrorOf({host}), HasSubstr("make-certificates.sh cluster"));
+    EXPECT_THAT(ErrorOf({host, cert, key}), HasSubstr("set --auth_file for tokens, or --tls_client_auth require"));
+    EXPECT_THAT(ErrorOf({host, {"auth_file", "a"}}), HasSubstr("set --tls_cert and --tls_key"));
+    EXPECT_TRUE(Configure({host, cert, key, {"auth_file", "a"}}).ok());
+    EXPECT_TRUE(Configure({host, cert, key, {"tls_ca", "a"}, {"tls_client_auth", "require"}}).ok());
+    EXPECT_TRUE(Configure({host, cert, key, {"allow_insecure_bind", "true"}}).ok());
+  }
 }
 
 TEST(Config, EveryHelpNamesItsDefault) {
