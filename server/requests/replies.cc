@@ -130,6 +130,20 @@ std::optional<Error> FillBatch(EnqueuePlan&& plan, const storage::v1::EnqueueOut
   return std::nullopt;
 }
 
+namespace {
+
+// The first answer to a request fits, but a repeat also has the checkpoints that were saved since. If so, the worker
+// has got the first answer, and holds the tasks that are left out.
+void CutToAnswer(v1::DequeueResponse* response) {
+  size_t bytes = response->ByteSizeLong();
+  while (bytes > kAnswerBytesMax && response->tasks_size() > 1) {
+    bytes -= response->tasks().rbegin()->ByteSizeLong();
+    response->mutable_tasks()->RemoveLast();
+  }
+}
+
+}  // namespace
+
 void FillDequeue(const std::string& queue, storage::v1::LeaseOutcome&& outcome, v1::DequeueResponse* response) {
   response->mutable_tasks()->Reserve(outcome.tasks_size());
   for (storage::v1::LeasedTaskOutcome& from : *outcome.mutable_tasks()) {
@@ -159,6 +173,7 @@ void FillDequeue(const std::string& queue, storage::v1::LeaseOutcome&& outcome, 
     to->set_tracestate(std::move(*from.mutable_tracestate()));
     to->set_deferred(from.deferred());
   }
+  if (outcome.delivery() > 0) CutToAnswer(response);
 }
 
 void FillAttempt(const storage::v1::AttemptDetails& details, v1::Attempt* attempt) {

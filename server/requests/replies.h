@@ -39,7 +39,7 @@ std::optional<Error> FillReceipt(const storage::v1::EnqueueOutcome& outcome, std
 std::optional<Error> FillBatch(EnqueuePlan&& plan, const storage::v1::EnqueueOutcome& outcome,
                                v1::EnqueueBatchResponse* response);
 
-// Moves the tasks out of `outcome`.
+// Moves the tasks out of `outcome`. Of a repeat, it takes as many as fit kAnswerBytesMax.
 void FillDequeue(const std::string& queue, storage::v1::LeaseOutcome&& outcome, v1::DequeueResponse* response);
 
 // Fills in all fields of `task`. `cluster_time_us` is the time of the view that the task was read from.

@@ -16,6 +16,8 @@ namespace fila::api {
 namespace {
 
 constexpr absl::Duration kIntervalMax = absl::Hours(366 * 24);
+// An expression that lists every value of every field has about 400. Stored schedules can be longer, and still tick.
+constexpr size_t kCronBytesMax = 1024;
 
 Refusal CopyTimes(const v1::Schedule& from, absl::Time now, storage::v1::Schedule* to, int64_t* next_us) {
   if (from.cron().empty() && IsZero(from.every())) {
@@ -30,6 +32,9 @@ Refusal CopyTimes(const v1::Schedule& from, absl::Time now, storage::v1::Schedul
     to->set_every_us(ToMicrosUp(*every));
     to->set_start_us(absl::ToUnixSeconds(now) * 1'000'000);
   } else {
+    if (from.cron().size() > kCronBytesMax) {
+      return BadField("schedule.cron", "CRON_INVALID", absl::StrCat("must have at most ", kCronBytesMax, " bytes"));
+    }
     const absl::StatusOr<schedules::Cron> cron = schedules::Cron::Parse(from.cron());
     if (!cron.ok()) return BadField("schedule.cron", "CRON_INVALID", std::string(cron.status().message()));
     to->set_cron(from.cron());
