@@ -191,9 +191,7 @@ absl::StatusOr<std::unique_ptr<gateway::Gateway>> ListenForJson(const NodeConfig
                                    .workers = std::move(workers)});
 }
 
-// With tokens, a page elsewhere gains nothing by reaching the node, so any name will do.
-std::optional<std::vector<std::string>> BrowserHosts(const NodeConfig& config) {
-  if (!config.auth_file.empty()) return std::nullopt;
+std::vector<std::string> OwnHosts(const NodeConfig& config) {
   std::vector<std::string> names = config.http_allowed_hosts;
   names.insert(names.end(), {config.host, config.advertise});
   if (!config.http_advertise.empty()) names.push_back(config.http_advertise);
@@ -201,15 +199,17 @@ std::optional<std::vector<std::string>> BrowserHosts(const NodeConfig& config) {
 }
 
 // Takes the port; null if it is turned off.
-absl::StatusOr<std::unique_ptr<http::HttpServer>> ListenForHttp(const NodeConfig& config, const security::TlsInUse* tls,
+absl::StatusOr<std::unique_ptr<http::HttpServer>> ListenForHttp(const NodeConfig& config,
+                                                                const security::Security& security,
                                                                 size_t descriptors_max) {
   if (config.http_port == 0) return nullptr;
   return http::HttpServer::Listen(
       {.host = config.host,
        .port = *config.http_port,
        .connections_max = descriptors_max - std::min(descriptors_max / 2, http::kTurnedAwayMax),
-       .tls = tls,
-       .browser_hosts = BrowserHosts(config)});
+       .tls = security.client_tls(),
+       .access = security.access(),
+       .own_hosts = OwnHosts(config)});
 }
 
 // Raises the limit of open files, as shells usually set only 1,024, and shares it out: connections must not take the
@@ -271,8 +271,7 @@ absl::StatusOr<Opened> Open(const NodeConfig& config, const connections::Wishes&
   absl::StatusOr<std::unique_ptr<gateway::Gateway>> json =
       ListenForJson(config, (*security)->access(), shares.json_connections, workers);
   if (!json.ok()) return json.status();
-  absl::StatusOr<std::unique_ptr<http::HttpServer>> http =
-      ListenForHttp(config, (*security)->client_tls(), shares.http_descriptors);
+  absl::StatusOr<std::unique_ptr<http::HttpServer>> http = ListenForHttp(config, **security, shares.http_descriptors);
   if (!http.ok()) return http.status();
   absl::StatusOr<std::unique_ptr<store::SnapshotFile>> snapshot =
       config.restore.empty() ? nullptr : migration::OpenBackup(config.restore);

@@ -29,9 +29,7 @@ Refusal ReadLamport(const grpc::CallbackServerContext& context, Backend* backend
   return std::nullopt;
 }
 
-Refusal FindCaller(const grpc::CallbackServerContext& context, const security::Access* access,
-                   security::Caller* caller) {
-  if (access == nullptr) return std::nullopt;
+security::Proof ProofOf(const grpc::CallbackServerContext& context) {
   const auto& metadata = context.client_metadata();
   const auto authorization = metadata.find("authorization");
   const std::shared_ptr<const grpc::AuthContext> connection = context.auth_context();
@@ -44,7 +42,21 @@ Refusal FindCaller(const grpc::CallbackServerContext& context, const security::A
     const absl::string_view certificate(forwarded->second.data(), forwarded->second.size());
     proof.certificate = {.leaf = certificate, .chain = certificate};
   }
-  absl::StatusOr<security::Caller> found = access->Authenticate(proof);
+  return proof;
+}
+
+// Over TLS, a browser speaks HTTP/2, so any page can make it post a gRPC message. It then names the page's origin.
+absl::StatusOr<security::Caller> Identify(const grpc::CallbackServerContext& context, const security::Access* access) {
+  const security::Proof proof = access == nullptr ? security::Proof() : ProofOf(context);
+  if (context.client_metadata().contains("origin") && (access == nullptr || access->AdmitsWithoutToken(proof))) {
+    return absl::UnauthenticatedError("a call from a web page needs a token");
+  }
+  return access == nullptr ? security::Caller::Anyone() : access->Authenticate(proof);
+}
+
+Refusal FindCaller(const grpc::CallbackServerContext& context, const security::Access* access,
+                   security::Caller* caller) {
+  absl::StatusOr<security::Caller> found = Identify(context, access);
   if (!found.ok()) {
     security::LogRefusedLogin(PeerOf(context).empty() ? "http" : "grpc", CallerAddress(context),
                               found.status().message());

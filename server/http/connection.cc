@@ -197,18 +197,26 @@ void Connection::BeginBody() {
   });
 }
 
+// A page can hide every sign that a browser sends its request, so this applies to all clients. Probes are exempt: they
+// reveal next to nothing, and balancers send them under any name.
+bool Connection::MayBeRebound(const std::string& host) {
+  if (IsOwnHost(host, env_->own_hosts) || request_.path == "/healthz" || request_.path == "/readyz") return false;
+  if (tls_stream_ && CertificateHas(tls_stream_->tls(), HostName(host))) return false;
+  if (env_->access == nullptr) return true;
+  request_.certificate = Certificate();
+  return env_->access->AdmitsWithoutToken(ProofOf(request_));
+}
+
 // Any page in the user's browser could otherwise send requests to a node on the user's machine or network.
 std::optional<Response> Connection::RefusePage() {
   const Head& head = parser_->get();
   const std::string host = HostOf(head);
   origin_.clear();
-  if (env_->browser_hosts && IsFromBrowser(head) && !IsOwnHost(host, *env_->browser_hosts) &&
-      !(tls_stream_ && CertificateHas(tls_stream_->tls(), HostName(host)))) {
-    return Response{.status = 403,
-                    .body = absl::StrCat("this node has no tokens, so browsers can't use it under the name ",
-                                         Quoted(HostName(host)), "; if that name is yours, add it to the setting ",
-                                         "http_allowed_hosts\n"),
-                    .headers = {{"X-Content-Type-Options", "nosniff"}}};
+  if (MayBeRebound(host)) {
+    const std::string why = absl::StrCat("requests without a token can't use the name ", Quoted(HostName(host)),
+                                         "; if that name is yours, add it to the node's setting http_allowed_hosts");
+    security::LogRefusedLogin("http", address_, why);
+    return Response{.status = 403, .body = why + "\n", .headers = {{"X-Content-Type-Options", "nosniff"}}};
   }
   if (!IsFromAnotherSite(head)) return std::nullopt;
   const std::string origin(head[HeadField::origin]);

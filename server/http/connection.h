@@ -43,7 +43,8 @@ struct ConnectionEnv {
   Trusts trusts;  // can be empty
   absl::Duration request_limit;
   absl::Duration room_limit;
-  std::optional<std::vector<std::string>> browser_hosts;  // see HttpOptions
+  const security::Access* access = nullptr;  // as in HttpOptions
+  std::vector<std::string> own_hosts;
   connections::Quota bodies{"http_bodies", kBodyLimits};
   connections::Quota short_bodies{"http_short", kShortBodyLimits};
   bool leaving = false;                     // see HttpServer::Leave
@@ -82,6 +83,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void ParseHead();
   void OnHead(const Error& error);
   void OnBadHead(const Error& error);
+  // Whether the request names a host that another site could own, and would be admitted without a token.
+  bool MayBeRebound(const std::string& host);
   // The error for a request that a page elsewhere may have made the browser send. Sets `origin_`.
   std::optional<Response> RefusePage();
   // Goes on with `then` when there is room for a body of this size. Refuses the request if none comes in time.

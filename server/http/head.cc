@@ -75,13 +75,6 @@ std::string HostOf(const Head& head) {
   return std::string(host.empty() ? View(head[Name::host]) : host);
 }
 
-bool IsFromBrowser(const Head& head) {
-  const absl::string_view agent = View(head[Name::user_agent]);
-  // Every browser calls itself Mozilla, and so does PowerShell.
-  return head.count(Name::origin) > 0 || head.count(Name::referer) > 0 ||
-         (absl::StartsWith(agent, "Mozilla/") && !absl::StrContains(agent, "PowerShell/"));
-}
-
 bool IsFromAnotherSite(const Head& head) {
   const absl::string_view origin = View(head[Name::origin]);
   // No page can set this header, and it stays true behind a proxy that changes Host.

@@ -18,9 +18,6 @@ Request RequestOf(const Head& head);
 // The host and port that the client asks for: from the target if that is a whole URL, or else from Host.
 std::string HostOf(const Head& head);
 
-// Whether the request has an Origin, a Referer, or a browser's User-Agent.
-bool IsFromBrowser(const Head& head);
-
 // Whether a browser sends the request for a page that this server did not serve.
 bool IsFromAnotherSite(const Head& head);
 

@@ -1,4 +1,4 @@
-// The names under which browsers can use a node that asks for no token.
+// The names under which a node takes requests without a token.
 //
 // A page elsewhere can point its own name at the node (DNS rebinding). The browser then treats the node as part of that
 // site, but still sends the site's name in Host.
@@ -15,7 +15,8 @@ namespace fila::http {
 // "Node.Example.:8080" becomes "node.example", and "[::1]:8080" becomes "::1".
 std::string HostName(absl::string_view host);
 
-// Whether `host` is an address, a name without a dot, this machine's name, or one of `names`. Ports don't count.
+// Whether `host` is an address, a name that no site on the internet can have, this machine's name, or one of `names`.
+// Of a pod's name in Kubernetes, the short forms with the namespace count too. Ports don't count.
 bool IsOwnHost(absl::string_view host, const std::vector<std::string>& names);
 
 }  // namespace fila::http

@@ -27,7 +27,8 @@ class AsioHttpServer final : public HttpServer {
   explicit AsioHttpServer(HttpOptions options) : options_(std::move(options)), tls_(options_.tls) {
     env_.request_limit = options_.request_limit;
     env_.room_limit = options_.room_limit;
-    env_.browser_hosts = options_.browser_hosts;
+    env_.access = options_.access;
+    env_.own_hosts = options_.own_hosts;
     env_.closed = [this](Connection* connection) {
       connections_.erase(connection);
       if (stopping_ && connections_.empty()) env_.io.stop();

@@ -9,7 +9,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -72,8 +71,10 @@ struct HttpOptions {
   absl::Duration room_limit = kRoomLimit;
   // Outlives the server. Null: plain text. Clients need no certificate, but a bad one is refused.
   const security::TlsInUse* tls = nullptr;
-  // The names that browsers can use, besides those of IsOwnHost and of the certificate. Absent: any name.
-  std::optional<std::vector<std::string>> browser_hosts = std::nullopt;
+  // Outlives the server. Null: every caller is admitted.
+  const security::Access* access = nullptr;
+  // The names for requests without a token, besides those of IsOwnHost and of the certificate.
+  std::vector<std::string> own_hosts = {};
 };
 
 // Thread-safe.

@@ -103,6 +103,11 @@ absl::StatusOr<Caller> Access::Authenticate(const Proof& proof) const {
   return caller;
 }
 
+bool Access::AdmitsWithoutToken(const Proof& proof) const {
+  const bool token_decides = !options_.auth_file.empty() && !proof.authorization.empty();
+  return !token_decides && Authenticate(proof).ok();
+}
+
 absl::Status Access::CheckConnection(const CertificateText& certificate) const {
   if (options_.clients == nullptr) return absl::OkStatus();
   return options_.clients->Verify(certificate, Role::kClient).status();

@@ -66,6 +66,10 @@ class Access {
   // missing or unknown. The message is for the caller and reveals nothing new to it.
   absl::StatusOr<Caller> Authenticate(const Proof& proof) const;
 
+  // Whether the call would be admitted, and not for its token. A page of another site could make such a call from its
+  // visitor's browser, which adds the certificate by itself.
+  bool AdmitsWithoutToken(const Proof& proof) const;
+
   // For calls that everybody can make who can connect: checks only the certificate, if one is required.
   absl::Status CheckConnection(const CertificateText& certificate) const;
 

@@ -157,7 +157,7 @@ std::vector<NodeSetting> AddressSettings() {
                   &NodeConfig::http_port),
       {.name = "http_allowed_hosts",
        .value_name = "NAME,..",
-       .help = "other host names under which browsers can reach the HTTP port of a node without tokens, such as "
+       .help = "other host names under which the HTTP port takes requests without a token, such as "
                "fila.example.com (default none)",
        .form = Form::kList,
        .set = SetHttpAllowedHosts,
@@ -284,10 +284,11 @@ std::vector<NodeSetting> ConnectionSettings() {
 
 std::vector<NodeSetting> SecuritySettings() {
   return {
-      SwitchSetting("allow_insecure_bind",
-                    "allow --host to be reachable from other machines without TLS; anyone who connects can use this "
-                    "node, so do this only in a private network",
-                    &NodeConfig::allow_insecure_bind),
+      SwitchSetting(
+          "allow_insecure_bind",
+          "allow --host to be reachable from other machines without TLS, or without tokens or client "
+          "certificates; anyone who connects may be able to use this node, so do this only in a private network",
+          &NodeConfig::allow_insecure_bind),
       PathSetting("tls_cert",
                   "PEM certificate for clients, followed by its intermediate certificates; turns on TLS for clients",
                   &NodeConfig::tls_cert),

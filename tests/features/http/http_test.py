@@ -14,6 +14,8 @@ import time
 import urllib.parse
 import urllib.request
 
+import grpc
+
 sys.path.append(f"{sys.path[0]}/../..")
 
 from harness import free_ports, http, named, need, output_of, run, wait_until
@@ -205,24 +207,47 @@ def a_wait_outlasts_the_request_timeout(_):
         assert min(took) > 4.9, took
 
 
-def a_browser_needs_a_name_of_the_node(node):
-    for sign in (BROWSER, {"Origin": "http://other.example"}, {"Referer": "http://other.example/"}):
-        for host in ("other.example", "other.example.:80", "127.0.0.1.other.example", "a.fila.example"):
+def a_request_without_a_token_needs_a_name_of_the_node(node):
+    # This node has no auth file, so a token proves nothing.
+    for sign in ({}, BROWSER, {"Origin": "http://other.example"}, {"Authorization": "Bearer any"}):
+        for host in ("other.example", "other.example.:80", "127.0.0.1.other.example", "a.fila.example",
+                     "fila.svc.example", "other.xn--p1ai", "other.example.."):
             for path in ("/", "/metrics", "/v1/cluster"):
                 status, text = ask(node, path, headers=sign | {"Host": host})
                 assert status == 403 and "http_allowed_hosts" in text, (sign, host, path, text)
     for host in ("10.1.2.3:80", "[::1]:80", "[::ffff:10.1.2.3]", "LOCALHOST.", "node1:80", "Fila.Example.:443",
-                 socket.gethostname()):
+                 socket.gethostname(), "node1.shop_default", "host.docker.internal:8080", "fila.team-a",
+                 "fila.shop.svc:8080", "fila.shop.svc.cluster.local."):
         assert ask(node, "/v1/cluster", headers=BROWSER | {"Host": host})[0] == 200, host
-    for agent in ("Prometheus/2.42.0", "curl/7.88.1", "Mozilla/5.0 (Windows NT; de-DE) WindowsPowerShell/5.1"):
-        assert ask(node, "/metrics", headers={"Host": "other.example", "User-Agent": agent})[0] == 200, agent
-    assert " 403 " in exchange(node, b"GET http://other.example/ HTTP/1.1\r\nHost: localhost\r\nReferer: a\r\n\r\n")
+    for path in ("/healthz", "/readyz"):
+        assert ask(node, path, headers={"Host": "other.example"})[0] == 200, path
+    assert " 403 " in exchange(node, b"GET http://other.example/ HTTP/1.1\r\nHost: localhost\r\n\r\n")
+    assert "can't use the name" in node.log(1)
 
 
-def a_node_with_tokens_takes_any_name(_):
-    with Cluster((1,)).guard("key", caller("a", "key", admin=["*"])) as node:
-        headers = BROWSER | {"Host": "other.example", "Authorization": "Bearer key"}
-        assert ask(node, "/v1/cluster", headers=headers)[0] == 200
+def a_pod_takes_the_short_names_of_its_services(_):
+    with Cluster((1,), ("--http_advertise", "fila-1.fila-nodes.shop.svc:8080")) as node:
+        statuses = {host: ask(node, "/v1/cluster", headers={"Host": host})[0]
+                    for host in ("fila.shop:8080", "fila-nodes.shop", "fila-1.fila-nodes.shop", "other.shop")}
+        assert list(statuses.values()) == [200, 200, 200, 403], statuses
+
+
+def only_a_token_allows_any_name(_):
+    known, anonymous = caller("a", "key", admin=["*"]), '[[caller]]\nname = "anonymous"\nadmin = ["*"]\n'
+    # Without an anonymous caller, the page must load under any name, to ask for the token.
+    for callers, of_the_page, without_token in ((known,), 200, 401), ((known, anonymous), 403, 403):
+        with Cluster((1,)).guard("key", *callers) as node:
+            statuses = [ask(node, "/v1/cluster", headers={"Host": "other.example"} | token)[0]
+                        for token in ({"Authorization": "Bearer key"}, {"Authorization": "Bearer guess"}, {})]
+            assert statuses == [200, 401, without_token], statuses
+            assert ask(node, "/", headers={"Host": "other.example"})[0] == of_the_page
+
+
+def a_page_cannot_post_to_the_grpc_port(node):
+    with grpc.insecure_channel(node.address(1), [("grpc.enable_http_proxy", 0)]) as channel:
+        status = channel.unary_unary("/fila.v1.ClusterService/GetClusterStatus")
+        assert status.future(b"").code() == grpc.StatusCode.OK
+        assert status.future(b"", metadata=[("origin", "https://other.example")]).code().name == "UNAUTHENTICATED"
 
 
 def the_description_agrees_with_the_node(node):
@@ -335,7 +360,8 @@ TESTS = (a_duration_can_have_any_number_of_digits, answers_name_the_cluster_and_
          nothing_selects_more_than_was_meant, an_error_names_the_field_and_its_form, a_plus_is_a_space_only_in_text,
          payloads_can_be_text_or_json, chunked_bodies_are_read_within_limits, head_is_get_without_the_body,
          a_wait_outlasts_the_request_timeout, unused_ports_sleep_through_grpc_calls,
-         a_browser_needs_a_name_of_the_node, a_node_with_tokens_takes_any_name, the_description_agrees_with_the_node)
+         a_request_without_a_token_needs_a_name_of_the_node, a_pod_takes_the_short_names_of_its_services,
+         only_a_token_allows_any_name, a_page_cannot_post_to_the_grpc_port, the_description_agrees_with_the_node)
 WITH_OTHER_PROGRAMS = (a_quiet_event_stream_passes_nginx, node_go_and_curl_add_and_find_tasks)
 
 
