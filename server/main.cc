@@ -227,6 +227,17 @@ connections::Wishes ShareOutFiles(const NodeConfig& config) {
   return connections::ShareOut(wishes, limit.rlim_cur);
 }
 
+// A node has about 50 threads. With the usual 8 MiB each, their unused stacks would take 400 MiB of a limit on data,
+// such as systemd's LimitDATA. 2 MiB is what threads get where the stack has no limit.
+void ShrinkThreadStacks() {
+  constexpr size_t kStackBytes = size_t{2} << 20;
+  pthread_attr_t attributes;
+  pthread_attr_init(&attributes);
+  pthread_attr_setstacksize(&attributes, kStackBytes);
+  pthread_setattr_default_np(&attributes);
+  pthread_attr_destroy(&attributes);
+}
+
 // Blocks SIGTERM and SIGINT in this thread and all that it starts, so that only WaitForStop gets them.
 sigset_t BlockStopSignals() {
   sigset_t signals;
@@ -442,6 +453,7 @@ void Process::Stop() {
 }
 
 int Run(const NodeConfig& config) {
+  ShrinkThreadStacks();
   const sigset_t stop_signals = BlockStopSignals();
   const connections::Wishes shares = ShareOutFiles(config);
   absl::StatusOr<Opened> opened = Open(config, shares);
