@@ -54,19 +54,20 @@ ConsumeCall* ConsumeCall::Start(StreamGate gate) {
 void ConsumeCall::Begin() {
   StartSendInitialMetadata();
   reading_ = true;
-  StartRead(&in_);
+  StartRead(&bytes_);
   gate_.streams().Add(this);
 }
 
 // Messages, on gRPC's threads, one at a time
 
 void ConsumeCall::OnReadDone(bool ok) {
+  const auto problem = ok ? connections::ParseRequest(&bytes_, &in_) : std::nullopt;
   {
     std::lock_guard lock(mutex_);
     reading_ = false;
     if (!ok) read_ended_ = true;
     if (ok && !ending_) {
-      if (const Refusal refusal = Take()) End(ToGrpcStatus(*refusal));
+      if (const Refusal refusal = problem ? BadRequest(*problem) : Take()) End(ToGrpcStatus(*refusal));
     }
     in_ = v1::ConsumeRequest();  // frees results: the next message may be far away
   }
@@ -290,7 +291,7 @@ void ConsumeCall::Advance() {
     if (!reading_ && !read_ended_ && !ending_ && HasRoom()) {
       reading_ = true;
       // Keep the lock. Outside gRPC's callbacks, nothing else stops Drain from finishing the call in the meantime.
-      StartRead(&in_);
+      StartRead(&bytes_);
     }
   }
   if (write) StartWrite(&out_);

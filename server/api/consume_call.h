@@ -24,7 +24,7 @@ namespace fila::api {
 // Threads: gRPC calls OnReadDone, OnWriteDone, OnCancel and OnDone. The replier's thread brings outcomes. Any thread
 // can call Drain and Recheck. Each changes the state under the mutex, then calls Advance for the next steps. The object
 // lives until gRPC has finished with it and the node has dropped all callbacks.
-class ConsumeCall final : public grpc::ServerBidiReactor<v1::ConsumeRequest, v1::ConsumeResponse>,
+class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1::ConsumeResponse>,
                           public Drainable,
                           public std::enable_shared_from_this<ConsumeCall> {
  public:
@@ -78,6 +78,7 @@ class ConsumeCall final : public grpc::ServerBidiReactor<v1::ConsumeRequest, v1:
   const uint64_t observed_ = gate_.lamport();  // the caller's Lamport time
   std::shared_ptr<ConsumeCall> until_done_;    // gRPC's reference
 
+  grpc::ByteBuffer bytes_;
   v1::ConsumeRequest in_;    // used by one read at a time, until the next StartRead
   v1::ConsumeResponse out_;  // used by one write at a time, until the next StartWrite
 

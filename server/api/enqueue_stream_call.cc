@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/time/clock.h"
-#include "grpcpp/impl/codegen/proto_utils.h"
 #include "server/requests/bounds.h"
 #include "server/requests/replies.h"
 
@@ -80,9 +79,7 @@ void EnqueueStreamCall::OnReadDone(bool ok) {
 }
 
 void EnqueueStreamCall::Take(absl::Duration remaining, const Refusal& overloaded, connections::Share turn) {
-  if (!grpc::SerializationTraits<v1::EnqueueStreamRequest>::Deserialize(&bytes_, &in_).ok()) {
-    return Refuse(BadField("request", "REQUEST_INVALID", "must be an EnqueueStreamRequest"));
-  }
+  if (const auto problem = connections::ParseRequest(&bytes_, &in_)) return Refuse(BadRequest(*problem));
   if (!last_sequence_ && in_.per_task()) task_ids_ = TaskIds::kKeep;
   if (const Refusal refusal = CheckSequence()) return Refuse(*refusal);
   EnqueuePlan plan;

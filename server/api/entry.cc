@@ -91,11 +91,13 @@ EntryService::Door EntryService::LaterDoorOf(const char* method, Deadline deadli
   return {env_, RuleOf(name() + "." + method), deadline};
 }
 
-EntryService::BytesHandler EntryService::RefusalOfLarge(const Door& door) {
-  return [door](Context* context, const grpc::ByteBuffer*, grpc::ByteBuffer*) {
-    Arrival arrival;
-    return Refuse(arrival, Arrive(door, context, &arrival).value_or(FromCallEnd(CallEnd::kOverloaded)));
-  };
+grpc::ServerUnaryReactor* EntryService::RefuseLarge(const Door& door, Context* context, size_t bytes,
+                                                    const std::optional<connections::Unparsed>& problem) {
+  Arrival arrival;
+  Refusal refusal = Arrive(door, context, &arrival);
+  // A caller that is told of overload sends the same again, so first look for what is wrong with the request.
+  if (!refusal) refusal = problem ? BadRequest(*problem) : CheckRequestBytes(bytes, door.env->settings);
+  return Refuse(arrival, refusal.value_or(FromCallEnd(CallEnd::kOverloaded)));
 }
 
 void EntryService::LogDenied(Arrival* arrival, std::optional<std::string_view> queue) {

@@ -21,6 +21,7 @@
 #include "server/api/stored.h"
 #include "server/api/stream_gate.h"
 #include "server/requests/audit_text.h"
+#include "server/requests/bounds.h"
 #include "server/requests/enqueue_plan.h"
 
 namespace fila::api {
@@ -141,18 +142,18 @@ class EntryService final : public MethodTable {
   template <typename Call, typename Request, typename Response>
   void ServerStream(const char* method, Deadline deadline) {
     using Reactor = grpc::ServerWriteReactor<Response>;
-    AddServerStream<Request, Response>(method,
-                                       [door = DoorOf(method, deadline)](Context* context, const Request* request) {
-                                         return Open<Reactor, Call>(door, context, *request);
-                                       });
+    AddServerStream<Request, Response>(
+        method, [door = DoorOf(method, deadline)](Context* context, const Received<Request>* request) {
+          return Open<Reactor, Call>(door, context, *request);
+        });
   }
 
   // Streams in both directions. `Call::Start` is the handler, and gets a StreamGate.
-  template <typename Call, typename Request, typename Response>
+  template <typename Call, typename Response>
   void BidiStream(const char* method) {
-    using Reactor = grpc::ServerBidiReactor<Request, Response>;
-    AddBidiStream<Request, Response>(method, [door = LaterDoorOf(method, Deadline::kIgnored)](Context* context) {
-      return Open<Reactor, Call>(door, context, NoPlan());
+    using Reactor = grpc::ServerBidiReactor<grpc::ByteBuffer, Response>;
+    AddBidiStream<Response>(method, [door = LaterDoorOf(method, Deadline::kIgnored)](Context* context) {
+      return Open<Reactor, Call>(door, context, Received<NoPlan>());
     });
   }
 
@@ -175,7 +176,8 @@ class EntryService final : public MethodTable {
   // For the other handlers.
   Door LaterDoorOf(const char* method, Deadline deadline) const;
   // Answers the large enqueues that find no room; see large_enqueues.h.
-  static BytesHandler RefusalOfLarge(const Door& door);
+  static grpc::ServerUnaryReactor* RefuseLarge(const Door& door, Context* context, size_t bytes,
+                                               const std::optional<connections::Unparsed>& problem);
   // Reads the call's metadata. Refuses unknown callers, and calls whose deadline is too near.
   static Refusal Arrive(const Door& door, Context* context, Arrival* arrival);
   // As Permit::LogDenied. Looks up the caller's address first, which Arrive does only for audited calls.
@@ -185,25 +187,30 @@ class EntryService final : public MethodTable {
 
   template <typename Request, typename Plan, typename Response, typename Start>
   void AddThrough(const char* method, const Door& door, Planner<Request, Plan> planner, Start start) {
-    const auto enter = [=](Context* context, const Request* request, Response* response) {
+    const auto enter = [=](Context* context, const Received<Request>* request, Response* response) {
       Arrival arrival;
       Plan plan{};
       if (const Refusal refusal = Enter(door, context, *request, planner, &plan, &arrival)) {
         return Refuse(arrival, *refusal);
       }
-      return start(arrival, *request, std::move(plan), response);
+      return start(arrival, request->message, std::move(plan), response);
     };
     if constexpr (std::is_same_v<Plan, EnqueuePlan> || requires(Request request) { request.follow_ups(); }) {
-      AddUnaryInTurns<Request, Response>(method, enter, &env_->large_enqueues, RefusalOfLarge(door));
+      const auto refuse = [door](Context* context, const Dropped<Request>* request, grpc::ByteBuffer*) {
+        return RefuseLarge(door, context, request->bytes, request->problem);
+      };
+      AddUnaryInTurns<Request, Response>(method, enter, &env_->large_enqueues, refuse);
     } else {
       AddUnary<Request, Response>(method, enter);
     }
   }
 
   template <typename Request, typename Plan>
-  static Refusal Enter(const Door& door, Context* context, const Request& request, Planner<Request, Plan> planner,
-                       Plan* plan, Arrival* arrival) {
+  static Refusal Enter(const Door& door, Context* context, const Received<Request>& received,
+                       Planner<Request, Plan> planner, Plan* plan, Arrival* arrival) {
     if (Refusal refusal = Arrive(door, context, arrival)) return refusal;
+    if (received.problem) return BadRequest(*received.problem);
+    const Request& request = received.message;
     if constexpr (std::is_same_v<Request, v1::EnqueueBatchRequest>) {
       if (request.queue() == kOwnQueues) {
         plan->check_own_queue = CheckOfOwnQueues(arrival);
@@ -229,7 +236,7 @@ class EntryService final : public MethodTable {
   }
 
   template <typename Reactor, typename Call, typename Request>
-  static Reactor* Open(const Door& door, Context* context, const Request& request) {
+  static Reactor* Open(const Door& door, Context* context, const Received<Request>& request) {
     Arrival arrival;
     NoPlan plan;
     const Refusal refusal = Enter(door, context, request, nullptr, &plan, &arrival);
@@ -238,7 +245,7 @@ class EntryService final : public MethodTable {
     if constexpr (std::is_same_v<Request, NoPlan>) {
       return Call::Start(StreamGate(std::move(arrival)));
     } else {
-      return Call::Start(arrival, request);
+      return Call::Start(arrival, request.message);
     }
   }
 

@@ -1,10 +1,12 @@
 #include "server/api/health_service.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <optional>
 #include <utility>
 
+#include "server/requests/bounds.h"
 #include "server/requests/limits.h"
 #include "server/security/credentials.h"
 
@@ -97,7 +99,9 @@ class HealthService::Watcher final : public grpc::ServerWriteReactor<Response> {
   bool finished_ = false;
 };
 
-HealthService::HealthService(ApiEnv* env) : env_(env) {
+HealthService::HealthService(ApiEnv* env) : MethodTable(grpc::health::v1::Health::service_full_name()), env_(env) {
+  AddUnary<Request, Response>("Check", std::bind_front(&HealthService::Check, this));
+  AddServerStream<Request, Response>("Watch", std::bind_front(&HealthService::Watch, this));
   serving_ = env->backend->ready();
   leading_ = env->backend->leader().is_self;
 }
@@ -114,12 +118,13 @@ HealthService::ServingStatus HealthService::StatusOf(Subject subject) const {
   return serves && !leaving_ ? Response::SERVING : Response::NOT_SERVING;
 }
 
-grpc::ServerUnaryReactor* HealthService::Check(grpc::CallbackServerContext* context, const Request* request,
-                                               Response* response) {
-  const Subject subject = SubjectOf(request->service());
+grpc::ServerUnaryReactor* HealthService::Check(Context* context, const Received<Request>* request, Response* response) {
+  const Subject subject = SubjectOf(request->message.service());
   grpc::Status status;
   if (const Refusal refusal = CheckConnection(security::CertificateOf(*context->auth_context()))) {
     status = ToGrpcStatus(*refusal);
+  } else if (request->problem) {
+    status = ToGrpcStatus(BadRequest(*request->problem));
   } else if (subject == Subject::kUnknown) {
     status = ToGrpcStatus({.code = grpc::StatusCode::NOT_FOUND,
                            .reason = "SERVICE_UNKNOWN",
@@ -131,16 +136,21 @@ grpc::ServerUnaryReactor* HealthService::Check(grpc::CallbackServerContext* cont
   return FinishAtOnce(context, env_->backend, 0, status);
 }
 
-grpc::ServerWriteReactor<HealthService::Response>* HealthService::Watch(grpc::CallbackServerContext* context,
-                                                                        const Request* request) {
+grpc::ServerWriteReactor<HealthService::Response>* HealthService::Watch(Context* context,
+                                                                        const Received<Request>* request) {
   StampMetadata(context, env_->backend, 0, 0);
-  auto* watcher = new Watcher(this, SubjectOf(request->service()), security::CertificateOf(*context->auth_context()));
+  auto* watcher =
+      new Watcher(this, SubjectOf(request->message.service()), security::CertificateOf(*context->auth_context()));
   std::lock_guard lock(mutex_);
   if (const Refusal refusal = CheckConnection(watcher->certificate())) {
     watcher->End(ToGrpcStatus(*refusal));
     return watcher;
   }
-  if (request->ByteSizeLong() > kStrangersRequestBytesMax) {
+  if (request->problem) {
+    watcher->End(ToGrpcStatus(BadRequest(*request->problem)));
+    return watcher;
+  }
+  if (request->message.ByteSizeLong() > kStrangersRequestBytesMax) {
     watcher->End(ToGrpcStatus(BadField("service", "SERVICE_TOO_LONG", "is too long")));
     return watcher;
   }

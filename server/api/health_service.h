@@ -10,22 +10,19 @@
 
 #include "grpc/health/v1/health.grpc.pb.h"
 #include "server/api/call.h"
+#include "server/api/method_table.h"
 
 namespace fila::api {
 
 // "" and the names of the public services are SERVING while the node can serve clients. "fila.leader" is SERVING while
 // the node leads. Thread-safe. `env` outlives the service.
-class HealthService final : public grpc::health::v1::Health::CallbackService {
+class HealthService final : public MethodTable {
  public:
   using Request = grpc::health::v1::HealthCheckRequest;
   using Response = grpc::health::v1::HealthCheckResponse;
   using ServingStatus = Response::ServingStatus;
 
   explicit HealthService(ApiEnv* env);
-
-  grpc::ServerUnaryReactor* Check(grpc::CallbackServerContext* context, const Request* request,
-                                  Response* response) override;
-  grpc::ServerWriteReactor<Response>* Watch(grpc::CallbackServerContext* context, const Request* request) override;
 
   // Call this when the node's state may have changed. Notifies the watchers if it has. Cheap otherwise; never blocks.
   void Refresh();
@@ -38,6 +35,9 @@ class HealthService final : public grpc::health::v1::Health::CallbackService {
 
  private:
   class Watcher;
+
+  grpc::ServerUnaryReactor* Check(Context* context, const Received<Request>* request, Response* response);
+  grpc::ServerWriteReactor<Response>* Watch(Context* context, const Received<Request>* request);
 
   // What a request asks about.
   enum class Subject { kNode, kLeader, kUnknown };

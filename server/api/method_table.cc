@@ -81,22 +81,28 @@ class HandlerInTurns final : public MethodHandler {
   void OnRead(const HandlerParameter& call, LargeEnqueues::Upload upload, grpc_byte_buffer* bytes) {
     const size_t size = bytes == nullptr ? 0 : grpc_byte_buffer_length(bytes);
     const connections::Share room = turns_->Arrived(std::move(upload), size);
-    if (size <= kLargeEnqueueBytes) return Start(handler_.get(), call, bytes, call.call_requester);
-    if (room == nullptr) grpc_byte_buffer_destroy(std::exchange(bytes, nullptr));
+    if (size <= kLargeEnqueueBytes) return handler_->RunHandler(Prepare(handler_.get(), call, bytes));
     const absl::Duration remaining = UntilDeadline(*call.server_context) - kWaitMargin;
-    turns_->AwaitTurn(room == nullptr ? 0 : size, remaining, [this, call, bytes, room](connections::Share turn) {
-      if (room == nullptr || turn == nullptr) return Start(refusal_.get(), call, bytes, call.call_requester);
-      Start(handler_.get(), call, bytes, [turn = std::move(turn), end = call.call_requester] { end(); });
+    if (room == nullptr) {
+      return turns_->AwaitTurn(0, remaining, [this, dropped = Prepare(refusal_.get(), call, bytes)](const auto&) {
+        refusal_->RunHandler(dropped);
+      });
+    }
+    turns_->AwaitTurn(size, remaining, [this, call, bytes, room](connections::Share turn) {
+      if (turn == nullptr) return refusal_->RunHandler(Prepare(refusal_.get(), call, bytes));
+      handler_->RunHandler(Prepare(handler_.get(), call, bytes, std::move(turn)));
     });
   }
 
-  // Takes over `bytes`. `end` runs when the call is over.
-  static void Start(MethodHandler* handler, const HandlerParameter& call, grpc_byte_buffer* bytes,
-                    std::function<void()> end) {
+  // Takes over `bytes`, and keeps `turn` until the call is over. Pass the result to the same handler's RunHandler.
+  static HandlerParameter Prepare(MethodHandler* handler, const HandlerParameter& call, grpc_byte_buffer* bytes,
+                                  connections::Share turn = nullptr) {
     grpc::Status status;
     void* data = nullptr;
     void* request = handler->Deserialize(call.call->call(), bytes, &status, &data);
-    handler->RunHandler({call.call, call.server_context, request, status, data, std::move(end)});
+    std::function<void()> end = call.call_requester;
+    if (turn != nullptr) end = [turn = std::move(turn), end] { end(); };
+    return {call.call, call.server_context, request, status, data, std::move(end)};
   }
 
   LargeEnqueues* const turns_;

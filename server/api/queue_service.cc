@@ -72,9 +72,9 @@ Refusal PlanNow(const Request& request, const ApiSettings& settings, EnqueuePlan
 void AddQueueMethods(EntryService* service) {
   service->Unary("Enqueue", &PlanNow<&PlanEnqueue>, &Enqueue);
   service->Unary("EnqueueBatch", &PlanNow<&PlanEnqueueBatch>, &EnqueueBatch);
-  service->BidiStream<EnqueueStreamCall, grpc::ByteBuffer, v1::EnqueueStreamResponse>("EnqueueStream");
+  service->BidiStream<EnqueueStreamCall, v1::EnqueueStreamResponse>("EnqueueStream");
   service->Unary("Dequeue", &PlanDequeue, &DequeueCall::Start);
-  service->BidiStream<ConsumeCall, v1::ConsumeRequest, v1::ConsumeResponse>("Consume");
+  service->BidiStream<ConsumeCall, v1::ConsumeResponse>("Consume");
   service->Unary("Ack", &PlanAck, &UpdateLeases<v1::AckRequest, v1::AckResponse>);
   service->Unary("Nack", &PlanNack, &UpdateLeases<v1::NackRequest, v1::NackResponse>);
   service->Unary("ExtendLease", &PlanNamedExtend, &UpdateLeases<v1::ExtendLeaseRequest, v1::ExtendLeaseResponse>);

@@ -5,19 +5,20 @@
 
 #include "grpc/reflection/v1/reflection.grpc.pb.h"
 #include "grpc/reflection/v1alpha/reflection.grpc.pb.h"
+#include "server/api/method_table.h"
 #include "server/requests/limits.h"
 
 namespace fila::api {
 namespace {
 
 struct V1 {
-  using Service = grpc::reflection::v1::ServerReflection::CallbackService;
+  using Service = grpc::reflection::v1::ServerReflection;
   using Request = grpc::reflection::v1::ServerReflectionRequest;
   using Response = grpc::reflection::v1::ServerReflectionResponse;
 };
 
 struct V1Alpha {
-  using Service = grpc::reflection::v1alpha::ServerReflection::CallbackService;
+  using Service = grpc::reflection::v1alpha::ServerReflection;
   using Request = grpc::reflection::v1alpha::ServerReflectionRequest;
   using Response = grpc::reflection::v1alpha::ServerReflectionResponse;
 };
@@ -76,42 +77,41 @@ void FillResponse(const ReflectionCatalog& catalog, const Request& request, Resp
 
 // Answers one request after the other.
 template <typename Version>
-class ReflectionCall final : public grpc::ServerBidiReactor<typename Version::Request, typename Version::Response> {
+class ReflectionCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, typename Version::Response> {
  public:
-  explicit ReflectionCall(const ReflectionCatalog* catalog) : catalog_(catalog) { this->StartRead(&request_); }
+  explicit ReflectionCall(const ReflectionCatalog* catalog) : catalog_(catalog) { this->StartRead(&bytes_); }
 
  private:
   void OnReadDone(bool ok) override {
     if (!ok) return this->Finish(grpc::Status::OK);
-    if (request_.ByteSizeLong() > kStrangersRequestBytesMax) {
+    if (bytes_.Length() > kStrangersRequestBytesMax) {
       return this->Finish({grpc::StatusCode::INVALID_ARGUMENT, "The request is too long."});
     }
-    FillResponse(*catalog_, request_, &response_);
+    typename Version::Request request;
+    if (connections::ParseRequest(&bytes_, &request)) {
+      return this->Finish({grpc::StatusCode::INVALID_ARGUMENT, "The request is no ServerReflectionRequest."});
+    }
+    FillResponse(*catalog_, request, &response_);
     this->StartWrite(&response_);
   }
   void OnWriteDone(bool ok) override {
     if (!ok) return this->Finish(grpc::Status::CANCELLED);
-    this->StartRead(&request_);
+    this->StartRead(&bytes_);
   }
   void OnDone() override { delete this; }
 
   const ReflectionCatalog* const catalog_;
-  typename Version::Request request_;
+  grpc::ByteBuffer bytes_;
   typename Version::Response response_;
 };
 
 template <typename Version>
-class ReflectionService final : public Version::Service {
+class ReflectionService final : public MethodTable {
  public:
-  explicit ReflectionService(const ReflectionCatalog* catalog) : catalog_(catalog) {}
-
-  grpc::ServerBidiReactor<typename Version::Request, typename Version::Response>* ServerReflectionInfo(
-      grpc::CallbackServerContext* /*context*/) override {
-    return new ReflectionCall<Version>(catalog_);
+  explicit ReflectionService(const ReflectionCatalog* catalog) : MethodTable(Version::Service::service_full_name()) {
+    AddBidiStream<typename Version::Response>("ServerReflectionInfo",
+                                              [catalog](Context*) { return new ReflectionCall<Version>(catalog); });
   }
-
- private:
-  const ReflectionCatalog* const catalog_;
 };
 
 }  // namespace

@@ -92,6 +92,25 @@ Refusal CheckRequestBytes(size_t bytes, const ApiSettings& settings) {
                   absl::StrCat("must have at most ", settings.max_request_bytes, " bytes in all; split it"));
 }
 
+Error BadRequest(const connections::Unparsed& problem) {
+  using Why = connections::Unparsed::Why;
+  if (problem.why == Why::kMalformed)
+    return BadField("request", "REQUEST_INVALID", "must be a message of this call's type");
+  if (problem.why == Why::kTooManyValues) {
+    return BadField("request", "REQUEST_TOO_LARGE",
+                    absl::StrCat("has more than ", connections::kRequestValuesMax,
+                                 " fields; send at most 1,000 tasks in a call, and 64 headers in a task"));
+  }
+  // These lists keep the reason that they have when they are only a little too long.
+  const std::string& list = problem.list;
+  const std::string rule = absl::StrCat("has more than ", connections::kListItemsMax,
+                                        " items; no call takes more than 1,000, so split them");
+  if (list == "tasks") return BadField(list, "TASKS_TOO_MANY", rule);
+  if (list == "leases") return BadField(list, "LEASES_TOO_MANY", rule);
+  if (list == "task_ids") return BadField(list, "TASK_IDS_TOO_MANY", rule);
+  return BadField(list, "REQUEST_TOO_LARGE", rule);
+}
+
 std::optional<absl::Duration> ToDuration(const google::protobuf::Duration& duration) {
   const int64_t seconds = duration.seconds();
   const int32_t nanos = duration.nanos();

@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "common/text/names.h"
 #include "google/protobuf/duration.pb.h"
+#include "server/connections/request_parser.h"
 #include "server/requests/errors.h"
 #include "server/requests/limits.h"
 
@@ -47,6 +48,8 @@ Refusal CheckName(std::string_view text, size_t bytes_max, std::string_view fiel
 
 // `bytes` is the size of the whole request.
 Refusal CheckRequestBytes(size_t bytes, const ApiSettings& settings);
+// The error for a request that could not be parsed, or was too long for that.
+Error BadRequest(const connections::Unparsed& problem);
 
 // Empty if `duration` breaks the rules of google.protobuf.Duration: nanos below a second and with the sign of the
 // seconds, and seconds within ten thousand years.

@@ -17,6 +17,7 @@
 #include "common/text/quoted.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/util/json_util.h"
+#include "server/connections/request_parser.h"
 
 namespace fila::rest {
 namespace {
@@ -207,6 +208,10 @@ class FieldChecker {
       JsonValue list = {.kind = Shape::kList, .key = std::exchange(value->key, "")};
       list.children.push_back(std::move(*value));
       *value = std::move(list);
+    }
+    // The call will be refused for its first items alone, so converting the others would only take time.
+    if (!field.is_packable() && value->children.size() > connections::kListItemsMax) {
+      value->children.resize(connections::kListItemsMax + 1);
     }
     for (size_t i = 0; i < value->children.size(); ++i) {
       if (!One(field, absl::StrCat(place, "[", i, "]"), &value->children[i])) return false;

@@ -5,4 +5,4 @@ fila_layer(NAME fila_transport
   SOURCES accepted_stream.cc dialed_stream.cc handshake.cc mesh.cc peer_channel.cc peer_link.cc
           peer_stream.cc probe.cc rejection_log.cc relay.cc server_settings.cc
           state_client.cc state_server.cc timer.cc name_lookup.cc roll_call.cc inquiries.cc
-  LINK fila_server_common fila_pacing fila_security fila_services gRPC::grpc++ absl::strings)
+  LINK fila_server_common fila_connections fila_pacing fila_security fila_services gRPC::grpc++ absl::strings)

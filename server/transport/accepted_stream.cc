@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "server/transport/raw_call.h"
+
 namespace fila::transport {
 namespace {
 
@@ -18,13 +20,14 @@ class AcceptedStream final : public ExchangeReactor, public Wire {
     stream_->Start(this);
   }
 
-  void Read() override { StartRead(&in_); }
+  void Read() override { StartRead(&in_bytes_); }
 
   void Write(Envelope envelope, Flush flush) override {
     *out_.mutable_envelope() = std::move(envelope);
+    out_bytes_ = BytesOf(out_);
     grpc::WriteOptions options;
     if (flush == Flush::kMoreFollows) options.set_buffer_hint();
-    StartWrite(&out_, options);
+    StartWrite(&out_bytes_, options);
   }
 
   Certificate PeerCertificate() override { return Certificate(security::CertificateOf(*context_->auth_context())); }
@@ -32,7 +35,7 @@ class AcceptedStream final : public ExchangeReactor, public Wire {
   void End(const grpc::Status& status) override { Finish(status); }
 
   void OnReadDone(bool ok) override {
-    if (!ok) return stream_->OnReadEnded();
+    if (!ok || !Parse()) return stream_->OnReadEnded();
     stream_->OnRead(std::move(*in_.mutable_envelope()));
   }
 
@@ -48,10 +51,20 @@ class AcceptedStream final : public ExchangeReactor, public Wire {
  private:
   ~AcceptedStream() override = default;
 
+  // Only a peer gets past its first message, and a peer's lists can be long.
+  bool Parse() {
+    if (std::exchange(greeted_, true))
+      return grpc::SerializationTraits<ExchangeRequest>::Deserialize(&in_bytes_, &in_).ok();
+    return !connections::ParseRequest(&in_bytes_, &in_);
+  }
+
   grpc::CallbackServerContext* const context_;
   std::shared_ptr<PeerStream> stream_;
+  bool greeted_ = false;
+  grpc::ByteBuffer in_bytes_;
   ExchangeRequest in_;
   ExchangeResponse out_;
+  grpc::ByteBuffer out_bytes_;
 };
 
 class RefusedStream final : public ExchangeReactor {

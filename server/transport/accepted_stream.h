@@ -11,7 +11,7 @@
 
 namespace fila::transport {
 
-using ExchangeReactor = grpc::ServerBidiReactor<peer::v1::ExchangeRequest, peer::v1::ExchangeResponse>;
+using ExchangeReactor = grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>;  // see raw_call.h
 
 // Returns the reactor of an Exchange call that runs `stream`.
 ExchangeReactor* AcceptStream(grpc::CallbackServerContext* context, std::shared_ptr<PeerStream> stream);

@@ -26,6 +26,7 @@
 #include "server/transport/peer_link.h"
 #include "server/transport/peer_stream.h"
 #include "server/transport/probe.h"
+#include "server/transport/raw_call.h"
 #include "server/transport/rejection_log.h"
 #include "server/transport/timer.h"
 
@@ -73,7 +74,10 @@ bool NameIsGone(const NameLookup::Answer& found) {
   return found.pending_for == nanoseconds(0) && absl::IsNotFound(found.target.status());
 }
 
-class GrpcMesh final : public Mesh, private StreamHost, private peer::v1::PeerService::CallbackService {
+using RawPeerService = peer::v1::PeerService::WithRawCallbackMethod_Exchange<
+    peer::v1::PeerService::WithRawCallbackMethod_Inquire<peer::v1::PeerService::Service>>;
+
+class GrpcMesh final : public Mesh, private StreamHost, private RawPeerService {
  public:
   GrpcMesh(const MeshOptions& options, PeerEvents* events)
       : options_(options), incarnation_(options.incarnation), security_(options.security), events_(events) {
@@ -123,11 +127,11 @@ class GrpcMesh final : public Mesh, private StreamHost, private peer::v1::PeerSe
   };
 
   ExchangeReactor* Exchange(grpc::CallbackServerContext* context) override;
-  grpc::ServerUnaryReactor* Inquire(grpc::CallbackServerContext* context, const peer::v1::InquireRequest* request,
-                                    peer::v1::InquireResponse* response) override {
-    grpc::ServerUnaryReactor* const call = context->DefaultReactor();
-    call->Finish(inquiries_.Answer(*context, request->hello(), response));
-    return call;
+  grpc::ServerUnaryReactor* Inquire(grpc::CallbackServerContext* context, const grpc::ByteBuffer* in,
+                                    grpc::ByteBuffer* out) override {
+    return AnswerRawCall<peer::v1::InquireRequest, peer::v1::InquireResponse>(
+        context, *in, out,
+        [&](const auto& request, auto* response) { return inquiries_.Answer(*context, request.hello(), response); });
   }
 
   NodeId self() const override { return options_.self; }

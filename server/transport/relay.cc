@@ -13,6 +13,7 @@
 #include "fila/peer/v1/relay.grpc.pb.h"
 #include "server/transport/peer_channel.h"
 #include "server/transport/peer_check.h"
+#include "server/transport/raw_call.h"
 
 namespace fila::transport {
 namespace {
@@ -98,17 +99,17 @@ class GrpcRelay final : public Relay {
     std::shared_ptr<Publication> publication;  // null: the client does not wait for this
   };
 
-  struct Service final : RelayService::CallbackService {
+  struct Service final : RelayService::WithRawCallbackMethod_Relay<RelayService::Service> {
     explicit Service(GrpcRelay* owner) : relay(owner) {}
 
-    grpc::ServerUnaryReactor* Relay(grpc::CallbackServerContext* context, const RelayRequest* request,
-                                    RelayResponse* response) override {
-      // The sender has checked its client's permission, so only a peer may call.
-      const grpc::Status status = CheckPeerCall(relay->options_, relay->cluster_id_(), *context, *request);
-      if (status.ok()) *response->mutable_published() = relay->deliver_(request->publish());
-      grpc::ServerUnaryReactor* const call = context->DefaultReactor();
-      call->Finish(status);
-      return call;
+    grpc::ServerUnaryReactor* Relay(grpc::CallbackServerContext* context, const grpc::ByteBuffer* in,
+                                    grpc::ByteBuffer* out) override {
+      return AnswerRawCall<RelayRequest, RelayResponse>(context, *in, out, [&](const auto& request, auto* response) {
+        // The sender has checked its client's permission, so only a peer may call.
+        grpc::Status status = CheckPeerCall(relay->options_, relay->cluster_id_(), *context, request);
+        if (status.ok()) *response->mutable_published() = relay->deliver_(request.publish());
+        return status;
+      });
     }
 
     GrpcRelay* const relay;

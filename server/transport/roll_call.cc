@@ -11,6 +11,7 @@
 #include "fila/peer/v1/roll_call.grpc.pb.h"
 #include "server/transport/peer_channel.h"
 #include "server/transport/peer_check.h"
+#include "server/transport/raw_call.h"
 
 namespace fila::transport {
 namespace {
@@ -82,16 +83,17 @@ class GrpcRollCall final : public RollCall {
     RollClock::time_point answered;
   };
 
-  struct Service final : RollCallService::CallbackService {
+  struct Service final : RollCallService::WithRawCallbackMethod_RollCall<RollCallService::Service> {
     explicit Service(GrpcRollCall* of) : owner(of) {}
 
-    grpc::ServerUnaryReactor* RollCall(grpc::CallbackServerContext* context, const RollCallRequest* request,
-                                       RollCallResponse* response) override {
-      const grpc::Status status = CheckPeerCall(owner->options_, owner->cluster_id_(), *context, *request);
-      if (status.ok()) *response = owner->report_();
-      grpc::ServerUnaryReactor* const call = context->DefaultReactor();
-      call->Finish(status);
-      return call;
+    grpc::ServerUnaryReactor* RollCall(grpc::CallbackServerContext* context, const grpc::ByteBuffer* in,
+                                       grpc::ByteBuffer* out) override {
+      const auto answer = [&](const RollCallRequest& request, RollCallResponse* response) {
+        grpc::Status status = CheckPeerCall(owner->options_, owner->cluster_id_(), *context, request);
+        if (status.ok()) *response = owner->report_();
+        return status;
+      };
+      return AnswerRawCall<RollCallRequest, RollCallResponse>(context, *in, out, answer);
     }
 
     GrpcRollCall* const owner;

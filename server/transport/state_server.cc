@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "fila/peer/v1/state.grpc.pb.h"
 #include "server/transport/peer_stream.h"
+#include "server/transport/raw_call.h"
 #include "server/transport/state_copy.h"
 
 namespace fila::transport {
@@ -18,6 +19,8 @@ namespace {
 
 using peer::v1::CopyStateRequest;
 using peer::v1::CopyStateResponse;
+using CopyReactor = grpc::ServerWriteReactor<grpc::ByteBuffer>;
+using RawStateService = peer::v1::StateService::WithRawCallbackMethod_CopyState<peer::v1::StateService::Service>;
 
 grpc::Status ToGrpc(const absl::Status& status) {
   return {static_cast<grpc::StatusCode>(status.code()), std::string(status.message())};
@@ -25,8 +28,7 @@ grpc::Status ToGrpc(const absl::Status& status) {
 
 // One copy that is being sent. Its thread reads a part from the disk, hands it to gRPC, and waits until gRPC has taken
 // it. So a slow receiver needs no memory here. Deleted with its last owner, the thread or gRPC.
-class OutgoingCopy final : public grpc::ServerWriteReactor<CopyStateResponse>,
-                           public std::enable_shared_from_this<OutgoingCopy> {
+class OutgoingCopy final : public CopyReactor, public std::enable_shared_from_this<OutgoingCopy> {
  public:
   using Check = std::function<absl::Status()>;
 
@@ -45,7 +47,7 @@ class OutgoingCopy final : public grpc::ServerWriteReactor<CopyStateResponse>,
       absl::StatusOr<std::optional<CopyStateResponse>> next = (*parts)->Next();
       status = next.ok() ? check_() : next.status();
       if (!status.ok() || !next->has_value()) break;
-      part_ = **std::move(next);
+      part_ = BytesOf(**next);
       if (!Write()) status = absl::CancelledError("the receiver is gone or has stopped reading");
     }
     parts = absl::UnavailableError("done");  // release the state before the receiver learns of the end
@@ -99,7 +101,7 @@ class OutgoingCopy final : public grpc::ServerWriteReactor<CopyStateResponse>,
   const Check check_;
   const std::chrono::milliseconds part_timeout_;
   std::shared_ptr<OutgoingCopy> self_;
-  CopyStateResponse part_;
+  grpc::ByteBuffer part_;
   std::mutex mutex_;
   std::condition_variable changed_;
   grpc::CallbackServerContext* context_;  // null once the call is over
@@ -107,13 +109,13 @@ class OutgoingCopy final : public grpc::ServerWriteReactor<CopyStateResponse>,
   bool broken_ = false;
 };
 
-class Refusal final : public grpc::ServerWriteReactor<CopyStateResponse> {
+class Refusal final : public CopyReactor {
  public:
   explicit Refusal(const absl::Status& status) { Finish(ToGrpc(status)); }
   void OnDone() override { delete this; }
 };
 
-class GrpcStateServer final : public StateServer, private peer::v1::StateService::CallbackService {
+class GrpcStateServer final : public StateServer, private RawStateService {
  public:
   GrpcStateServer(NodeId self, StateGiver* giver, const security::PeerSecurity* security,
                   std::chrono::milliseconds part_timeout)
@@ -140,16 +142,19 @@ class GrpcStateServer final : public StateServer, private peer::v1::StateService
     std::thread thread;
   };
 
-  grpc::ServerWriteReactor<CopyStateResponse>* CopyState(grpc::CallbackServerContext* context,
-                                                         const CopyStateRequest* request) override {
-    const OutgoingCopy::Check check = CheckOf(*context, NodeId{request->node_id()});
+  CopyReactor* CopyState(grpc::CallbackServerContext* context, const grpc::ByteBuffer* bytes) override {
+    CopyStateRequest request;
+    if (const grpc::Status parsed = ParseUnchecked(*bytes, &request); !parsed.ok()) {
+      return new Refusal(absl::InvalidArgumentError(parsed.error_message()));
+    }
+    const OutgoingCopy::Check check = CheckOf(*context, NodeId{request.node_id()});
     if (const absl::Status status = check(); !status.ok()) return new Refusal(status);
-    if (NodeId{request->target_id()} != self_ || request->cluster_id().empty() ||
-        request->cluster_id() != giver_->ClusterId()) {
+    if (NodeId{request.target_id()} != self_ || request.cluster_id().empty() ||
+        request.cluster_id() != giver_->ClusterId()) {
       return new Refusal(absl::FailedPreconditionError(
           absl::StrCat("this is node ", ToInt(self_), " of cluster \"", giver_->ClusterId(), "\"")));
     }
-    if (!giver_->Lists(NodeId{request->node_id()})) {
+    if (!giver_->Lists(NodeId{request.node_id()})) {
       return new Refusal(absl::FailedPreconditionError("the receiver is not among the peers"));
     }
     const std::lock_guard lock(mutex_);

@@ -57,8 +57,8 @@ INTERFACES = {
     "server/node": {"server/metrics/instruments.h", "server/metrics/queue_choice.h", "server/metrics/reading.h", "server/metrics/stalls.h", "server/metrics/task_rates.h", "server/metrics/task_times.h", "server/requests/backend.h", "server/transport/mesh.h", "server/transport/peer_events.h",
                     "server/requests/local_reads.h", "server/transport/state_copy.h"},
     "server/health": {"server/requests/local_reads.h"},
-    # The handshake refuses nodes whose rules are too old.
-    "server/transport": {"server/queue/apply_version.h"},
+    # The handshake refuses nodes whose rules are too old. Requests of unchecked callers have the clients' limits.
+    "server/transport": {"server/queue/apply_version.h", "server/connections/request_parser.h"},
     # An imported task keeps the id that it was posted with.
     "client/cli/queues": {"client/cli/post/webhook.h"},
     # `fila apply` checks a file by the nodes' own rules.
@@ -76,7 +76,7 @@ INTERFACES = {
 PURE = ("server/algorithms/", "server/replica/", "server/queue/")
 # Where a library's headers can be included. These libraries are slow to compile or belong to one layer.
 LIBRARIES = {
-    r"grpcpp/|grpc/|.*\.grpc\.pb\.h": ("server/api/", "server/requests/errors.", "server/transport/", "server/security/credentials.", "server/connections/stream_meter.cc", "server/rest/call.", "server/rest/rest_api.cc", "server/grpc_threads.cc", "common/base/library_log.cc", "client/"),
+    r"grpcpp/|grpc/|.*\.grpc\.pb\.h": ("server/api/", "server/requests/errors.", "server/transport/", "server/security/credentials.", "server/connections/stream_meter.cc", "server/connections/request_parser.cc", "server/rest/call.", "server/rest/rest_api.cc", "server/grpc_threads.cc", "common/base/library_log.cc", "client/"),
     r"rocksdb/": ("server/store/",),
     r"glog/": ("server/common/log.h",),
     r"isa-l": ("server/common/consensus/crc32c.cc",),
