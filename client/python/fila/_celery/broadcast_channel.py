@@ -196,9 +196,10 @@ class Channel(channel.Channel):
         listeners, state.listeners = state.listeners, []
         for listener in listeners:
             self.connection.unwatch(listener.line)
-            if not broadcast_lines.in_worker():
+            if broadcast_lines.in_worker():
+                listener.line.close()
+            else:
                 listener.line.finish()
-            listener.line.close()
         return bool(listeners)
 
     def _receive_for(self, state: _Queue, listener: Listener) -> bool:

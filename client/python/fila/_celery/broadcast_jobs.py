@@ -219,8 +219,10 @@ class _Posting:
     """
 
     def __init__(self, application: _Application, client: Client, channel: str, *, asks_first: bool) -> None:
-        self._application, self._client = application, client
-        self._channel, self._asks_first = channel, asks_first
+        self._application = application
+        self._client = client
+        self._channel = channel
+        self._asks_first = asks_first
         self._lock = threading.Lock()
         self._held: List[Outgoing] = []
         self._held_bytes = 0
@@ -293,7 +295,8 @@ class _Posting:
         if not self._refusals:
             self._unreported = error
         if self._asks_first:  # a reply is rare, and somebody waits for it
-            self._refused_until = _clock.now() + _backoff(self._refusals, REFUSED_SECONDS_FIRST, REFUSED_SECONDS_MOST)
+            pause = _backoff(self._refusals, REFUSED_SECONDS_FIRST, REFUSED_SECONDS_MOST)
+            self._refused_until = _clock.now() + pause
         self._refusals += 1
 
 

@@ -139,8 +139,11 @@ def _options_in(query: str) -> Dict[str, str]:
 def _servers(hosts: str, options: Mapping[str, Any]) -> List[str]:
     servers = options.get("servers") or unquote(hosts)
     servers = servers.split(",") if isinstance(servers, str) else servers
-    servers = [server.strip() for server in servers if server]
-    return [f"{server}:{PORT}" if server.endswith("]") or ":" not in server else server for server in servers]
+    return [_with_port(server.strip()) for server in servers if server]
+
+
+def _with_port(server: str) -> str:
+    return f"{server}:{PORT}" if server.endswith("]") or ":" not in server else server
 
 
 def _prefix(options: Mapping[str, Any]) -> str:

@@ -195,7 +195,8 @@ class Channel(virtual.Channel):  # type: ignore[misc]
                       **options: Any) -> None:
         self.routes.learn_applications()
         self.routes.warn_of_queue(queue)
-        if lasts := queue not in self._transient:
+        lasts = queue not in self._transient
+        if lasts:
             self.routes.warn_of_bindings(queue)
         notices.warn_of_unused("consumer argument", options.get("arguments") or (), f"queue {queue}")
         self._by_tag[consumer_tag] = Consumer(no_ack, callback, self.name(queue))

@@ -42,7 +42,9 @@ class Keeper:
     """For one event loop."""
 
     def __init__(self, broker: Broker, name: str, writer: asyncio.StreamWriter) -> None:
-        self._broker, self._name, self._writer = broker, name, writer
+        self._broker = broker
+        self._name = name
+        self._writer = writer
         self._info = worker_info("fila-celery")
         self._client = aio.Client._of(broker.settings)
         self._leases = Leases(self._client, name, self._info)

@@ -97,7 +97,9 @@ class Leases:
 
     def __init__(self, client: aio.Client, name: str, info: queue_pb2.WorkerInfo) -> None:
         self.held: Set[Lease] = set()  # until the cluster has confirmed their verdicts
-        self._client, self._name, self._info = client, name, info
+        self._client = client
+        self._name = name
+        self._info = info
         self._extend_at = math.inf  # no lease is due before this
         self._look = asyncio.Event()
         self._decided: "asyncio.Queue[Lease]" = asyncio.Queue()

@@ -45,7 +45,8 @@ class Parking:
     def _return_due(self) -> None:
         self._expected = [until for until in self._expected if until > _clock.now()]
         while self._parked:
-            if not (lease := self._parked[0][2]).is_void():
+            lease = self._parked[0][2]
+            if not lease.is_void():
                 if (seconds := self._token_seconds(len(self._expected)) - LEAD_SHARE * lease.patience) > 0:
                     return self._look_in(min(seconds, RETURN_SECONDS))
                 self._expected.append(_clock.now() + RETURN_SECONDS)

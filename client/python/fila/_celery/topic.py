@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from typing import List
+
 
 def matches(pattern: str, key: str) -> bool:
     """Dots divide both into words. `*` stands for one word, and `#` for any number of them, even none."""
-    parts, words = (text.split(".") if text else [] for text in (pattern, key))  # as on RabbitMQ, a word can be empty
+    words = _words(key)
     ends = {0}  # how many words the pattern so far can have taken
-    for part in parts:
+    for part in _words(pattern):
         if part == "#":
             ends = set(range(min(ends), len(words) + 1))
         else:
@@ -15,3 +17,8 @@ def matches(pattern: str, key: str) -> bool:
         if not ends:
             return False
     return len(words) in ends
+
+
+def _words(text: str) -> List[str]:
+    """As on RabbitMQ, a word can be empty, but the empty text has none."""
+    return text.split(".") if text else []

@@ -69,7 +69,9 @@ class Turn:
     def run(self, *arguments: Any, **options: Any) -> Any:
         timeout: Any = contextlib.nullcontext()
         try:
-            with (timeout := sys.modules["gevent"].Timeout(self.time_limit) if self.time_limit else timeout):
+            if self.time_limit:  # inside the try, because a limit of the wrong type raises
+                timeout = sys.modules["gevent"].Timeout(self.time_limit)
+            with timeout:
                 return self._target(*arguments, **options) if self._runs else None
         except BaseException as error:
             if error is timeout:
