@@ -241,15 +241,17 @@ export class Diagram {
   }
 
   #drawLabels() {
-    const arrows = this.#messages().map((item) => ({
-      ...this.#ends(item),
+    const along = this.down ? 1 : 0;
+    const isInSight = ({start, end}) => end[along] > 0 && start[along] < this.length + GUTTER;
+    const inSight = this.#messages().map((item) => ({item, ...this.#ends(item)})).filter(isInSight);
+    const arrows = inSight.map(({item, start, end}) => ({
+      start,
+      end,
       text: labelOf(item.fields),
       color: this.colors[item.algorithm],
       alpha: this.isRelated(item) ? 1 : UNRELATED_ALPHA * 2,
     }));
-    const along = this.down ? 1 : 0;
-    const isInSight = ({start, end}) => end[along] > 0 && start[along] < this.length + GUTTER;
-    drawLabels(this.context, arrows.filter(isInSight),
+    drawLabels(this.context, arrows,
         {lanes: [...this.lanes.values()], down: this.down, paper: this.colors.paper, space: this.space});
   }
 
