@@ -72,9 +72,8 @@ class Outcomes(request.Request):  # type: ignore[misc]
         super().cancel(*arguments, **options)
 
     def settle_as_lost(self) -> None:
-        if not self._is_fault:  # otherwise, its pool has reported it, and an errback may still be running
-            self._why = "its greenlet was killed while it ran", ""
-            self._settle(link.ACK if self.id in state.revoked else link.RETRY if self.task.acks_late else link.REJECT)
+        self._why = "its greenlet was killed while it ran", ""
+        self._settle(link.ACK if self.id in state.revoked else link.RETRY if self.task.acks_late else link.REJECT)
 
     def _announce_revoked(self, *arguments: Any) -> None:
         try:

@@ -60,6 +60,7 @@ class Turn:
         self._request, self._may_begin, self._target = request, may_begin, target
         self._on_result, self._on_end, self._timer = on_result, on_end, timer
         self._runs = False
+        self._loss: Any = None  # the timer's entry that settles a killed greenlet
 
     def accept(self, *arguments: Any) -> None:
         self._runs = self._may_begin()
@@ -81,7 +82,7 @@ class Turn:
                 return ExceptionInfo()
             self._runs = False  # a pool reports a greenlet that it has killed as a success
             if isinstance(self._request, Outcomes):
-                self._timer.call_after(KILLED_SECONDS, self._request.settle_as_lost)
+                self._loss = self._timer.call_after(KILLED_SECONDS, self._request.settle_as_lost)
             slots.forget(self._request)
             raise
 
@@ -89,6 +90,8 @@ class Turn:
         """After SystemExit and the like, pools pass an error that Celery's own callback can't read."""
         try:
             if isinstance(result, ExceptionInfo):
+                if self._loss is not None:  # the pool has reported it after all, and an errback can take long
+                    self._timer.cancel(self._loss)
                 self._request.on_failure(result)
             elif self._runs:
                 self._on_result(result)
