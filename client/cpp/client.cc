@@ -474,7 +474,8 @@ Health CheckHealth(const std::string& server, const std::shared_ptr<const Securi
 
 Health CheckHealth(const std::string& server, const std::shared_ptr<const Security>& security, absl::Duration timeout) {
   if (!CheckProcess().ok()) return Health::kUnreachable;
-  const auto stub = grpc::health::v1::Health::NewStub(Connect(server, security));
+  const bool tls = security != nullptr && security->tls();  // the token plays no part, because this call sends none
+  const auto stub = grpc::health::v1::Health::NewStub(Connect(server, tls ? security : nullptr));
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + absl::ToChronoMilliseconds(timeout));
   grpc::health::v1::HealthCheckRequest request;

@@ -13,6 +13,7 @@
 #include "client/cpp/cluster/calls.h"
 #include "client/cpp/cluster/core.h"
 #include "client/cpp/cluster/credence.h"
+#include "client/cpp/cluster/settings.h"
 #include "client/cpp/cluster/unary_call.h"
 #include "common/cluster/ids.h"
 
@@ -229,6 +230,7 @@ absl::StatusOr<ServerStatus> AskMostCredible(Core& core) {
 }
 
 absl::StatusOr<ServerStatus> AskMostCredible(Options options) {
+  if (absl::Status safe = CheckTokenFor(options.servers, options.security); !safe.ok()) return safe;
   Core core(std::move(options));
   return AskMostCredible(core);
 }

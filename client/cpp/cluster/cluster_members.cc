@@ -6,6 +6,7 @@
 #include "client/cpp/base/runtime.h"
 #include "client/cpp/cluster/cluster.h"
 #include "client/cpp/cluster/credence.h"
+#include "client/cpp/cluster/settings.h"
 
 namespace fila::client {
 namespace {
@@ -13,6 +14,11 @@ namespace {
 constexpr absl::Duration kRefresh = absl::Seconds(5);
 constexpr absl::Duration kRollCall = absl::Seconds(2);  // at least, for a voter to show that its cluster still runs
 constexpr absl::Duration kRollCallPause = absl::Milliseconds(200);
+
+// A client that must keep its token on loopback stays with its given servers, which forward its calls.
+bool MayCall(const Options& options, const std::string& advertised) {
+  return !advertised.empty() && CheckTokenFor({advertised}, options.security).ok();
+}
 
 }  // namespace
 
@@ -65,7 +71,7 @@ void Cluster::CallRoll(const PeerPtr& suspect) {
   std::set<std::string> addresses;
   for (const PeerPtr& peer : peers_) addresses.insert(peer->node->address());
   for (const auto& [id, address] : roster_.voters()) {
-    if (!address.empty() && addresses.size() < kNodesMax) addresses.insert(address);
+    if (MayCall(runtime_.options, address) && addresses.size() < kNodesMax) addresses.insert(address);
   }
   roll_call_ = {.suspect = suspect,
                 .cluster_id = suspect->cluster_id,
@@ -163,7 +169,7 @@ void Cluster::AddVoters() {
     const auto reaches = [&voter](const PeerPtr& peer) {
       return peer->node->address() == voter.second || (peer->given && !peer->silent && peer->node_id == voter.first);
     };
-    if (voter.second.empty() || peers_.size() >= kNodesMax) continue;
+    if (!MayCall(runtime_.options, voter.second) || peers_.size() >= kNodesMax) continue;
     if (std::any_of(peers_.begin(), peers_.end(), reaches)) continue;
     AddPeer(voter.second);
     if (searching_ || roster_.changed()) Ask(PeerPtr(peers_.back()));

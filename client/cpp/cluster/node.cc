@@ -26,8 +26,10 @@ TlsContents TlsOf(const std::shared_ptr<const Security>& security) {
   return security == nullptr ? TlsContents() : security->Reread().tls;
 }
 
-std::shared_ptr<grpc::Channel> ConnectWith(const std::string& address, const TlsContents& tls,
+std::shared_ptr<grpc::Channel> ConnectWith(const std::string& address, const Security* security, const TlsContents& tls,
                                            absl::Duration timeout = Node::kConnectTimeout) {
+  // Callers check this first, to give the reason. If one does not, it gets a channel that never connects.
+  if (security != nullptr && !security->CheckServer(address).ok()) return grpc::CreateChannel(address, nullptr);
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kReconnectFirstMs);
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, static_cast<int>(absl::ToInt64Milliseconds(timeout)));
@@ -46,7 +48,7 @@ std::shared_ptr<grpc::Channel> ConnectWith(const std::string& address, const Tls
 }  // namespace
 
 std::shared_ptr<grpc::Channel> Connect(const std::string& address, const std::shared_ptr<const Security>& security) {
-  return ConnectWith(address, TlsOf(security));
+  return ConnectWith(address, security.get(), TlsOf(security));
 }
 
 Node::Node(std::string address, std::shared_ptr<const Security> security, absl::Duration connect_timeout)
@@ -54,7 +56,7 @@ Node::Node(std::string address, std::shared_ptr<const Security> security, absl::
       security_(std::move(security)),
       tls_(TlsOf(security_)),
       connect_timeout_(connect_timeout),
-      channel_(ConnectWith(address_, tls_, connect_timeout)) {
+      channel_(ConnectWith(address_, security_.get(), tls_, connect_timeout)) {
   connections_.emplace_back(channel_);
 }
 
@@ -75,7 +77,7 @@ Node::Connection& Node::ForPoll() {
                                          [](const Connection& a, const Connection& b) { return a.polls < b.polls; });
   const bool room = emptiest != connections_.end() && emptiest->polls < kPollsMax;
   if (room || connections_.size() == kConnectionsMax) return *emptiest;
-  return connections_.emplace_back(ConnectWith(address_, tls_));
+  return connections_.emplace_back(ConnectWith(address_, security_.get(), tls_));
 }
 
 void Node::Remove(grpc::ClientContext* context) {

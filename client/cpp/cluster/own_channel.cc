@@ -83,6 +83,8 @@ std::shared_ptr<grpc::ChannelCredentials> Watching(const SecurityFiles& files) {
 }  // namespace
 
 std::shared_ptr<grpc::ChannelCredentials> Security::credentials() const {
+  // gRPC then closes any other connection before it has sent a byte.
+  if (loopback_only_) return grpc::experimental::LocalCredentials(LOCAL_TCP);
   if (!tls()) return grpc::InsecureChannelCredentials();
   const std::lock_guard lock(mutex_);
   if (credentials_ != nullptr) return credentials_;

@@ -1,16 +1,21 @@
 #include "fila/security.h"
 
+#include <arpa/inet.h>
 #include <grpcpp/client_context.h>
+#include <netinet/in.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/text/escape.h"
+#include "common/text/host_port.h"
 #include "common/text/text_file.h"
 
 namespace fila::client {
@@ -23,6 +28,7 @@ constexpr size_t kTokenBytesMax = 4096;
 constexpr std::chrono::seconds kLookInterval{1};
 // How long it can take somebody to replace a certificate and its key, one after the other.
 constexpr std::chrono::seconds kReplacingMax{10};
+constexpr char kAllowInsecureToken[] = "FILA_CLIENT_ALLOW_INSECURE_TOKEN";
 
 absl::Status Wrong(const std::string& path, absl::string_view what) {
   return absl::InvalidArgumentError(absl::StrCat(EscapeLine(path), ": ", what));
@@ -68,6 +74,25 @@ auto ParsePem(const std::string& text, Object* (*parse)(BIO*, Object**, pem_pass
   return object;
 }
 
+absl::StatusOr<bool> AllowsInsecureToken() {
+  const char* const value = std::getenv(kAllowInsecureToken);
+  const absl::string_view word = value == nullptr ? "" : value;
+  if (word == "true" || word == "1") return true;
+  if (word.empty() || word == "false" || word == "0") return false;
+  return absl::InvalidArgumentError(absl::StrCat(kAllowInsecureToken, " must be true, 1, false or 0"));
+}
+
+// Looks up no name, because the answer could differ when the client connects.
+bool IsLoopback(absl::string_view address) {
+  const absl::StatusOr<HostPort> parts = ParseHostPort(address);
+  if (!parts.ok()) return false;
+  if (absl::EqualsIgnoreCase(parts->host, "localhost")) return true;
+  const std::string host = absl::StrContains(parts->host, ':') ? parts->host : "::ffff:" + parts->host;
+  in6_addr ip{};
+  if (inet_pton(AF_INET6, host.c_str(), &ip) != 1) return false;
+  return IN6_IS_ADDR_LOOPBACK(&ip) || (IN6_IS_ADDR_V4MAPPED(&ip) && ip.s6_addr[12] == IN_LOOPBACKNET);
+}
+
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<const Security>> Security::Open(const SecurityFiles& files) {
@@ -76,7 +101,19 @@ absl::StatusOr<std::shared_ptr<const Security>> Security::Open(const SecurityFil
   status.Update(security->ReadAuthorities());
   status.Update(security->ReadKeyPair());
   if (!status.ok()) return status;
+  if (files.token_file.empty()) return security;
+  const absl::StatusOr<bool> allowed = AllowsInsecureToken();
+  if (!allowed.ok()) return allowed.status();
+  security->loopback_only_ = !security->tls() && !*allowed;
   return security;
+}
+
+absl::Status Security::CheckServer(std::string_view address) const {
+  const absl::string_view text(address.data(), address.size());
+  if (!loopback_only_ || IsLoopback(text)) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("the token would go to ", EscapeLine(address),
+                                                 " in plain text; use TLS (FILA_CLIENT_TLS_CA), or set ",
+                                                 kAllowInsecureToken, "=true if the network is already encrypted"));
 }
 
 void Security::AddToken(grpc::ClientContext* context) const {

@@ -71,10 +71,18 @@ absl::StatusOr<std::shared_ptr<const Security>> Security::FromEnvironment() {
   return Open(files);
 }
 
+absl::Status CheckTokenFor(const std::vector<std::string>& servers, const std::shared_ptr<const Security>& security) {
+  absl::Status status;
+  if (security == nullptr) return status;
+  for (const std::string& server : servers) status.Update(security->CheckServer(server));
+  return status;
+}
+
 absl::Status CompleteOptions(Options* options) {
   if (options->timeout <= absl::ZeroDuration()) return absl::InvalidArgumentError("timeout: must be more than 0");
   // The variables describe one cluster. A program that names its own may mean another, which must not get the token.
-  return options->servers.empty() ? ReadEnvironment(options) : ReadServers(options);
+  const absl::Status read = options->servers.empty() ? ReadEnvironment(options) : ReadServers(options);
+  return read.ok() ? CheckTokenFor(options->servers, options->security) : read;
 }
 
 }  // namespace fila::client

@@ -11,6 +11,7 @@
 #include "client/cpp/base/loop.h"
 #include "client/cpp/base/process.h"
 #include "client/cpp/cluster/node.h"
+#include "client/cpp/cluster/settings.h"
 #include "fila/v1/cluster.grpc.pb.h"
 
 namespace fila::client {
@@ -20,6 +21,7 @@ absl::Status ReadSnapshot(const std::string& server, const std::shared_ptr<const
                           const std::function<absl::Status(const v1::CreateSnapshotResponse&)>& take,
                           const v1::CreateSnapshotRequest& request) {
   if (absl::Status usable = CheckProcess(); !usable.ok()) return usable;
+  if (absl::Status safe = CheckTokenFor({server}, security); !safe.ok()) return safe;
   const auto stub = v1::ClusterService::NewStub(Connect(server, security));
   grpc::ClientContext context;
   if (security != nullptr) security->AddToken(&context);

@@ -11,6 +11,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
 
@@ -26,7 +27,7 @@ struct SecurityFiles {
   std::string tls_ca = {};      // the authorities to trust; if set, connections use TLS
   std::string tls_cert = {};    // this client's certificate, if the servers require one; needs tls_key
   std::string tls_key = {};     // its key, without a password
-  std::string token_file = {};  // contains a token to send with every call; without TLS, use this only on loopback
+  std::string token_file = {};  // contains a token to send with every call; see Security::CheckServer
 };
 
 // The contents of the TLS files.
@@ -51,7 +52,8 @@ class Security {
     bool may_settle = false;  // the problem is new, so somebody may be replacing the files right now
   };
 
-  // Returns INVALID_ARGUMENT if a file is missing or unusable. The message starts with the file's name.
+  // Returns INVALID_ARGUMENT if a file is missing or unusable. The message starts with the file's name. With a token,
+  // it also reads FILA_CLIENT_ALLOW_INSECURE_TOKEN, which must be true, 1, false, 0 or empty.
   static absl::StatusOr<std::shared_ptr<const Security>> Open(const SecurityFiles& files);
   // Opens the files that FILA_CLIENT_TLS_CA, FILA_CLIENT_TLS_CERT, FILA_CLIENT_TLS_KEY and FILA_CLIENT_TOKEN_FILE name.
   // Returns null if none is set.
@@ -59,9 +61,12 @@ class Security {
 
   // For a gRPC channel of your own. Its new connections follow a change of the files within two seconds, if the files
   // are usable. The server's certificate must be valid for the host in its address. Each set of paths takes two
-  // file descriptors until the process ends.
+  // file descriptors until the process ends. If the token must stay on loopback, the channel connects only there.
   std::shared_ptr<grpc::ChannelCredentials> credentials() const;
   bool tls() const { return !files_.tls_ca.empty(); }
+  // Returns INVALID_ARGUMENT if the token must not go to `address` (host:port). Without TLS, it stays on loopback,
+  // unless FILA_CLIENT_ALLOW_INSECURE_TOKEN was true when this was opened.
+  absl::Status CheckServer(std::string_view address) const;
   // Adds the token to a call, if there is one. Reads the file again at most once a second. While the file can't be
   // read, uses the last token.
   void AddToken(grpc::ClientContext* context) const;
@@ -80,6 +85,7 @@ class Security {
   absl::Status ReadKeyPair() const;
 
   const SecurityFiles files_;
+  bool loopback_only_ = false;  // never changes after Open
   mutable std::atomic<uint64_t> token_version_{0};
   mutable std::mutex mutex_;    // guards the rest
   mutable std::string bearer_;  // "Bearer TOKEN", or empty
