@@ -38,7 +38,8 @@ type Config struct {
 	// This client's certificate and its key, if the nodes require one: PEM files. Default: $FILA_CLIENT_TLS_CERT and
 	// $FILA_CLIENT_TLS_KEY.
 	TLSCert, TLSKey string
-	// A file with the token to send with every call. Default: $FILA_CLIENT_TOKEN_FILE.
+	// A file with the token to send with every call. Default: $FILA_CLIENT_TOKEN_FILE. Without TLS, Dial refuses
+	// servers beyond loopback, unless $FILA_CLIENT_ALLOW_INSECURE_TOKEN is true.
 	TokenFile string
 	// The time limit for each call, repeats included. The context of a call can set a shorter one. Default: 30 s.
 	Timeout time.Duration
@@ -76,7 +77,7 @@ func connect(config Config, getenv func(string) string) (*Client, error) {
 		key:   cmp.Or(config.TLSKey, getenv("FILA_CLIENT_TLS_KEY")),
 		token: cmp.Or(config.TokenFile, getenv("FILA_CLIENT_TOKEN_FILE")),
 	}
-	security, err := openSecurity(files)
+	security, err := openSecurity(files, getenv(allowInsecureToken))
 	if err != nil {
 		return nil, err
 	}

@@ -63,7 +63,7 @@ func (t target) nameCluster(ctx context.Context) context.Context {
 
 func newCluster(servers []string, security *security) (*cluster, error) {
 	for _, server := range servers {
-		l, err := newLink(server, security) // only checks the options
+		l, err := newLink(server, security) // only checks the address and the options
 		if err != nil {
 			return nil, fmt.Errorf("fila: %w", err)
 		}

@@ -49,7 +49,7 @@ func TestAPEMFileCanHaveAnyBytesAroundItsBlocks(t *testing.T) {
 		if err := os.WriteFile(path, []byte(data), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		_, err := openSecurity(securityFiles{ca: path, cert: path, key: path})
+		_, err := openSecurity(securityFiles{ca: path, cert: path, key: path}, "")
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%.20q: got %v; want %q", data, err, want)
 		}

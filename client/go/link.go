@@ -38,6 +38,9 @@ type link struct {
 }
 
 func newLink(address string, security *security, options ...grpc.DialOption) (*link, error) {
+	if err := security.checkServer(address); err != nil {
+		return nil, err
+	}
 	l := &link{}
 	dial := func(ctx context.Context, _ string) (net.Conn, error) { // ignores HTTPS_PROXY, which is for the web
 		socket, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address)

@@ -2,7 +2,6 @@ package fila
 
 import (
 	"context"
-	"net"
 	"slices"
 	"time"
 
@@ -172,19 +171,10 @@ func (c *cluster) nodesForVoters() []*node {
 	return nodes
 }
 
-// mayDial keeps a token without TLS on this machine if all given addresses are here, as with a tunnel.
+// mayDial reports whether the client can use an advertised address. If not, the given nodes forward its calls.
 func (c *cluster) mayDial(address string) bool {
-	if _, err := parseAddress(address); err != nil {
-		return false
-	}
-	exposed := c.security.files.token != "" && c.security.files.ca == ""
-	isRemote := func(n *node) bool { return !isLoopback(n.address) }
-	return !exposed || isLoopback(address) || slices.ContainsFunc(c.nodes[:c.given], isRemote)
-}
-
-func isLoopback(address string) bool {
-	host, _, _ := net.SplitHostPort(address)
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
+	_, err := parseAddress(address)
+	return err == nil && c.security.checkServer(address) == nil
 }
 
 // publish makes the current choices known to calls. It needs the mutex.

@@ -65,22 +65,18 @@ func TestARosterNeverGoesBackToOlderVoters(t *testing.T) {
 	}
 }
 
-func TestATokenWithoutTLSStaysInItsTunnel(t *testing.T) {
-	for _, each := range []struct {
-		given, advertised string
-		files             securityFiles
-		want              bool
-	}{
-		{"localhost:1", "node.test:1", securityFiles{token: "token"}, false},
-		{"localhost:1", "[::1]:2", securityFiles{token: "token"}, true},
-		{"localhost:1", "node.test:1", securityFiles{token: "token", ca: "ca.pem"}, true},
-		{"localhost:1", "node.test:1", securityFiles{}, true},
-		{"other.test:1", "node.test:1", securityFiles{token: "token"}, true},
-		{"localhost:1", "", securityFiles{}, false},
+func TestATokenWithoutTLSStaysOnLoopback(t *testing.T) {
+	guarded, free := cluster{security: &security{loopbackOnly: true}}, cluster{security: &security{}}
+	for address, want := range map[string]bool{
+		"localhost:1": true, "LocalHost:1": true, "127.9.8.7:1": true, "[::1]:2": true, "[::ffff:127.0.0.1]:1": true,
+		"node.test:1": false, "128.0.0.1:1": false, "0.0.0.0:1": false, "[::]:1": false, "[::ffff:10.0.0.1]:1": false,
+		"localhost.test:1": false, "127.0.0.1.test:1": false,
 	} {
-		c := cluster{security: &security{files: each.files}, given: 1, nodes: []*node{{address: each.given}}}
-		if c.mayDial(each.advertised) != each.want {
-			t.Errorf("wrong for %+v", each)
+		if guarded.mayDial(address) != want || !free.mayDial(address) {
+			t.Errorf("wrong for %s", address)
 		}
+	}
+	if free.mayDial("") {
+		t.Error("it would dial an empty address")
 	}
 }

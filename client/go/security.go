@@ -22,6 +22,9 @@ import (
 // How long it can take somebody to replace a certificate and its key, one after the other.
 const replacingMax = 10 * time.Second
 
+// The variable that lets a token leave this machine without TLS.
+const allowInsecureToken = "FILA_CLIENT_ALLOW_INSECURE_TOKEN"
+
 // securityFiles can be replaced while the program runs. An empty path means that there is no such file.
 type securityFiles struct {
 	ca, cert, key, token string
@@ -29,9 +32,10 @@ type securityFiles struct {
 
 // security has the contents of the files. While a file is unusable, its last good contents stay in use.
 type security struct {
-	files   securityFiles
-	token   fileToken
-	changes atomic.Uint64 // of the certificate
+	files        securityFiles
+	token        fileToken
+	changes      atomic.Uint64 // of the certificate
+	loopbackOnly bool          // the token must not leave this machine
 
 	mutex         sync.Mutex
 	authorities   *x509.CertPool
@@ -39,7 +43,8 @@ type security struct {
 	unusableSince time.Time        // zero while the certificate and key are usable
 }
 
-func openSecurity(files securityFiles) (*security, error) {
+// openSecurity takes the value of the variable allowInsecureToken as allowed.
+func openSecurity(files securityFiles, allowed string) (*security, error) {
 	if files.ca == "" && (files.cert != "" || files.key != "") {
 		return nil, fmt.Errorf("fila: a client certificate needs TLS: also set TLSCA")
 	}
@@ -47,7 +52,28 @@ func openSecurity(files securityFiles) (*security, error) {
 	if err := cmp.Or(s.readAuthorities(), s.readPair()); err != nil {
 		return nil, fmt.Errorf("fila: %w", err)
 	}
+	if files.token == "" {
+		return s, nil
+	}
+	switch allowed {
+	case "true", "1":
+	case "false", "0", "":
+		s.loopbackOnly = files.ca == ""
+	default:
+		return nil, fmt.Errorf("fila: %s must be true, 1, false or 0", allowInsecureToken)
+	}
 	return s, s.token.read()
+}
+
+// checkServer returns an error if the token must not go to this address. It looks up no name, because the answer could
+// differ when the client connects.
+func (s *security) checkServer(address string) error {
+	host, _, _ := net.SplitHostPort(address)
+	if !s.loopbackOnly || strings.ToLower(host) == "localhost" || net.ParseIP(host).IsLoopback() {
+		return nil
+	}
+	return fmt.Errorf("the token would go to %s in plain text; use TLS (FILA_CLIENT_TLS_CA), "+
+		"or set %s=true if the network is already encrypted", address, allowInsecureToken)
 }
 
 // dialOptions are for one link. Each handshake stores its certificate in shown.
@@ -188,5 +214,6 @@ func (t *fileToken) GetRequestMetadata(context.Context, ...string) (map[string]s
 	return map[string]string{"authorization": t.readAfter(time.Second)}, nil
 }
 
-// RequireTransportSecurity implements credentials.PerRPCCredentials. Without TLS, use tokens on loopback only.
+// RequireTransportSecurity implements credentials.PerRPCCredentials. gRPC's own rule would refuse loopback
+// too, so newLink applies checkServer instead.
 func (t *fileToken) RequireTransportSecurity() bool { return false }
