@@ -101,13 +101,14 @@ def _identified(original: Any) -> Any:
 class Calls:
     """The calls of one client. Threads can share it."""
 
-    def __init__(self, servers: Sequence[str], timeout: float, hooks: Sequence[Hook] = ()) -> None:
+    def __init__(self, servers: Sequence[str], timeout: float, hooks: Sequence[Hook] = (),
+                 may_call: Callable[[str], bool] = lambda _: True) -> None:
         self.servers = frozenset(servers)
         self.timeout = timeout
         self.hooks = hooks
         self.sets = SetCalls(self.call, hooks, timeout)
         self.schedules = ScheduleCalls(self.call)
-        self._route = Route(servers)
+        self._route = Route(servers, may_call)
         self._batch_size = BatchSize(timeout)
         self._waits: Set[object] = set()
         self._quiet_until = 0.0

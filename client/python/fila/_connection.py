@@ -30,6 +30,7 @@ class Connection:
 
     def __init__(self, settings: _settings.Settings, node: str, keepalive_seconds: int) -> None:
         global used
+        settings.check_server(node)
         used = True
         self.cluster = ""  # as the node has reported it on this connection
         self.answers = 0

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import logging
-from typing import Dict, Iterator, List, Optional, Sequence, Set, Tuple
+from typing import Callable, Dict, Iterator, List, Optional, Sequence, Set, Tuple
 
 from fila import _clock, _roster
 from fila._credence import is_conclusive, most_credible, outranks, wait_after
@@ -31,10 +31,11 @@ log = logging.getLogger("fila")
 class Route:
     """Threads can share it: the worst that a race costs is a call to another node of the same cluster."""
 
-    def __init__(self, given: Sequence[str]) -> None:
+    def __init__(self, given: Sequence[str], may_call: Callable[[str], bool]) -> None:
         self.node = ""  # the one that is asked: the leader, if it can be reached
         self.only_cluster = ""  # for fila.testing: any other refuses the calls, even at a given address
         self._given = tuple(given)
+        self._may_call = may_call  # for advertised addresses
         self._roster = Roster()
         self._source = self._given[0]  # the given address that has reported the cluster
         self._ids: Dict[str, int] = {}  # of the cluster's nodes, by the address at which they last answered
@@ -49,7 +50,7 @@ class Route:
 
     @property
     def nodes(self) -> List[str]:
-        return list(dict.fromkeys([*self._given, *self._roster.addresses]))
+        return list(dict.fromkeys([*self._given, *filter(self._may_call, self._roster.addresses)]))
 
     def cluster_for(self, node: str) -> str:
         """The cluster that the node must belong to. Empty for a given address that may get a new one unnoticed."""
@@ -73,7 +74,9 @@ class Route:
             yield from self._collect_late_answers(deadline)
         node = self.node or (yield from self._search(deadline))
         leader = self._leader
-        if leader in ("", node) or (leader in self._failed and _clock.now() < self._look_at):
+        if leader in ("", node) or not self._may_call(leader):
+            return node
+        if leader in self._failed and _clock.now() < self._look_at:
             return node
         self._look_at = _clock.now() + self._look_pause
         self._look_pause = min(2 * self._look_pause, LOOK_SECONDS)

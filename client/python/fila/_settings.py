@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import codecs
 import contextlib
+import functools
+import ipaddress
 import os
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple, Union
 
 import grpc
@@ -20,6 +22,7 @@ KeyPair = Tuple[bytes, bytes]  # a key and its certificate
 LOCAL_NODES = "127.0.0.1:50051,127.0.0.1:50052,127.0.0.1:50053"
 FILE_BYTES_MAX = 4 << 20
 TOKEN_CHARACTERS_MIN = 8  # to hide a shorter one would garble other words
+ALLOW_INSECURE_TOKEN = "FILA_CLIENT_ALLOW_INSECURE_TOKEN"
 
 
 def channel_options(keepalive_seconds: int) -> List[Tuple[str, Any]]:
@@ -69,6 +72,18 @@ def _addresses(servers: Union[str, Sequence[str]]) -> Tuple[str, ...]:
     return tuple(_address(address) for address in found)
 
 
+@functools.lru_cache(maxsize=256)
+def _is_loopback(address: str) -> bool:
+    """Looks up no name, because the answer could differ when the client connects."""
+    parts = re.fullmatch(r"(?:\[([^][%]+)\]|([^][:]+)):[0-9]+", address)
+    host = (parts[1] or parts[2]) if parts else ""
+    try:
+        ip = ipaddress.ip_address(host)
+    except ValueError:
+        return host.lower() == "localhost"
+    return (getattr(ip, "ipv4_mapped", None) or ip).is_loopback
+
+
 @dataclass(frozen=True)
 class Settings:
     """Can be pickled."""
@@ -79,6 +94,7 @@ class Settings:
     tls_cert: str
     tls_key: str
     token_file: str
+    loopback_only: bool = False  # the token must not leave this machine
 
     @staticmethod
     def of(servers: Servers, timeout: float, tls_ca: File, tls_cert: File, tls_key: File, token_file: File) -> Settings:
@@ -107,7 +123,27 @@ class Settings:
             except ValueError as error:
                 raise ValueError(f"{name}: {error}") from None
         settings.key_pair()
+        return settings.guarding_token()
+
+    def guarding_token(self) -> Settings:
+        """Without TLS, a token stays on loopback. Helper processes get this decision with the settings."""
+        if not self.metadata():
+            return self
+        allowed = os.environ.get(ALLOW_INSECURE_TOKEN, "")
+        if allowed not in ("true", "1", "false", "0", ""):
+            raise ValueError(f"{ALLOW_INSECURE_TOKEN} must be true, 1, false or 0")
+        settings = replace(self, loopback_only=not self.tls_ca and allowed not in ("true", "1"))
+        for server in settings.servers:
+            settings.check_server(server)
         return settings
+
+    def may_call(self, address: str) -> bool:
+        return not self.loopback_only or _is_loopback(address)
+
+    def check_server(self, address: str) -> None:
+        if not self.may_call(address):
+            raise ValueError(f"the token would go to {address} in plain text; use TLS (FILA_CLIENT_TLS_CA), "
+                             f"or set {ALLOW_INSECURE_TOKEN}=true if the network is already encrypted")
 
     def credentials(self, pair: Optional[KeyPair]) -> Any:
         """For a new channel; None without TLS."""

@@ -313,7 +313,7 @@ class GrpcWire(Wire):
 
     def _others(self, node: _Node) -> List[_Node]:
         addresses = {member.address for member in node.status.members}.union(self._nodes) - {node.address, ""}
-        return [self._node(address) for address in addresses]
+        return [self._node(address) for address in addresses if self._settings.may_call(address)]
 
     def _ask_others(self, node: _Node, doubted_at: float) -> None:
         for other in self._others(node):

@@ -42,7 +42,7 @@ class Client:
 
     def _begin(self, settings: _settings.Settings, hooks: Sequence[Hook]) -> None:
         self._settings = settings
-        self._calls = _calls.Calls(settings.servers, settings.timeout, hooks)
+        self._calls = _calls.Calls(settings.servers, settings.timeout, hooks, settings.may_call)
         self._wire = ProcessWire(settings)
         self._lookout = Lookout(self._calls._route, self._wire)
         self._workers: List[aio.Client] = []

@@ -13,6 +13,7 @@ import subprocess
 import sys
 import time
 import unittest
+from unittest import mock
 
 sys.path.append(f"{sys.path[0]}/../../../tests")
 
@@ -321,10 +322,17 @@ class Names(unittest.TestCase):
 
     def test_of_brokers_show_no_token(self):
         for token, written in ("se/cr+et=", "se/cr+et="), ("s@cr:et?", "s@cr:et?"), ("se;cret", "se%3Bcret"):
-            url = f"fila://:{written}@a:1,b:2?lease=5"
+            url = f"fila://:{written}@localhost:1,127.0.0.1:2?lease=5"
             self.assertEqual(self.broker(url).settings.metadata(), (("authorization", f"Bearer {token}"),))
-            self.assertEqual(kombu.Connection(url).as_uri(), "fila://:**@a:1,b:2")
+            self.assertEqual(kombu.Connection(url).as_uri(), "fila://:**@localhost:1,127.0.0.1:2")
             self.assertNotIn(token, repr(self.broker(url)))
+
+    def test_of_other_hosts_get_no_token_in_plain_text(self):
+        for url, options, password in (":secret@a", {}, ""), ("a", {"token": "secret"}, ""), ("a", {}, "secret"):
+            self.assertRaisesRegex(ValueError, "a:50051 in plain text", Broker.of, url, options, password, False)
+            with mock.patch.dict(os.environ, FILA_CLIENT_ALLOW_INSECURE_TOKEN="1"):
+                self.assertTrue(Broker.of(url, options, password, False).settings.may_call("b:1"))
+        self.assertFalse(self.broker("fila://:secret@localhost").settings.may_call("b:1"))
 
     def test_that_are_wrong_are_refused_without_their_secrets(self):
         for url, problem in (("a/vhost", "no virtual hosts"), ("a?token=secret", "unknown option"), ("a:b", "port"),
@@ -481,6 +489,13 @@ class Slow(Case):
         chord = shop.app.signature({"task": "celery.chord", "subtask_type": "chord", "args": [], "options": {},
                                     "kwargs": {"header": parts, "body": shop.app.signature("append", [["c"]])}})
         self.assertEqual(chord.delay().get(PATIENCE_SECONDS), ["a", "b", "c"])
+
+    def test_a_token_that_would_go_in_plain_text_is_no_outage(self):
+        shop = self.shop(f"fila://:secret@0.0.0.0:{CLUSTER.port(1)}")  # which is no loopback address
+        with self.assertRaisesRegex(ValueError, "in plain text"):
+            shop.send("record", "exposed")
+        shop.celery("worker").wait(PATIENCE_SECONDS)  # Celery 5.2 exits with 0 even after an error
+        self.assertIn("FILA_CLIENT_ALLOW_INSECURE_TOKEN=true", shop.log())
 
     def test_tls_and_tokens_work_over_ipv6_and_stay_out_of_logs(self):
         token, shop = "a/token+that=is-secret", self.shop()

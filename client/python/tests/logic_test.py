@@ -743,7 +743,7 @@ class Settings(unittest.TestCase):
             for encoding in ("utf-8", "utf-8-sig"):
                 file = pathlib.Path(folder, encoding)
                 file.write_bytes("secret\r\n".encode(encoding))
-                self.assertEqual(fila.Client("x:1", token_file=file)._settings.metadata()[0][1], "Bearer secret")
+                self.assertEqual(fila.Client(":1", token_file=file)._settings.metadata()[0][1], "Bearer secret")
             file = pathlib.Path(folder, "wrong")
             for data, cause in (("a".encode("utf-16"), "not UTF-8"), ("a".encode("utf-16-le"), "not UTF-8"),
                                 (b"caf\xe9", "not UTF-8"), (b"a\nb", "one line"), (b"a" * (5 << 20), "4MiB")):
@@ -768,10 +768,23 @@ class Settings(unittest.TestCase):
             with self.assertRaisesRegex(ValueError, "token"):
                 fila.Client("x:1", token_file=file)
             file.write_text("old\n")
-            settings = fila.Client("x:1", token_file=file)._settings
+            settings = fila.Client(":1", token_file=file)._settings
             for written, sent in (("", "old"), ("new", "new")):
                 file.write_text(written)
                 self.assertEqual(settings.metadata(), (("authorization", f"Bearer {sent}"),))
+
+    def test_send_a_token_without_tls_only_to_loopback(self):
+        with tempfile.NamedTemporaryFile("w") as file:
+            print("secret", file=file, flush=True)
+            local = fila.Client("LocalHost:1,127.9.8.7:1,[::1]:1,[::ffff:127.0.0.1]:1,ipv4:127.0.0.1:1",
+                                token_file=file.name)
+            for server in ("x:1", "128.0.0.1:1", "0.0.0.0:1", "[::]:1", "[::ffff:10.0.0.1]:1", "localhost.test:1",
+                           "127.0.0.1.test:1", "dns:///x:1", "unix:1"):
+                self.assertRaisesRegex(ValueError, "in plain text", fila.Client, [":1", server], token_file=file.name)
+                fila.Client(server, token_file=file.name, tls_ca=file.name)
+            settings = pickle.loads(pickle.dumps(local))._settings
+            for advertised in "x:1", "::1:80", "ipv4:10.0.0.1:1,127.0.0.1:1", "localhost:1,x:1":
+                self.assertFalse(settings.may_call(advertised), advertised)
 
     def test_keep_tokens_out_of_errors(self):
         token = "k7Qz/" + "9d2Fx" * 6
@@ -783,7 +796,7 @@ class Settings(unittest.TestCase):
         self.assertRaisesRegex(ValueError, "/no/such/token", fila.Client, token_file="/no/such/token")
         with tempfile.NamedTemporaryFile("w") as file:
             print(token, file=file, flush=True)
-            fila.Client("x:1", token_file=file.name)
+            fila.Client(":1", token_file=file.name)
         echoed = _settings.failure_of(_settings.grpc.StatusCode.UNAUTHENTICATED, f"bad header: Bearer {token}", ())
         self.assertEqual(str(echoed.error), "bad header: Bearer (token)")
 

@@ -66,8 +66,7 @@ class Broker:
             raise ValueError("broker_use_ssl is set, but TLS needs a CA: give the transport option tls_ca")
         token = unquote(user.split(":", 1)[-1]) or options.get("token") or password
         if token:
-            settings = _TokenSettings(**vars(settings), token=token)
-            settings.metadata()
+            settings = _TokenSettings(**vars(settings), token=token).guarding_token()
         stuck = 0.0 if options.get("stuck") in (0, "0") else _seconds(options, "stuck", STUCK_SECONDS)
         lease = _seconds(options, "lease", 0.0) if "lease" in options else 0.0
         return Broker(settings, lease, stuck, prefix=_prefix(options), keep_failures=_switch(options, "keep_failures"),
@@ -87,7 +86,7 @@ class Broker:
     def probe(self, seconds: float) -> None:
         """Raises OSError unless a node accepts connections in this time. It needs neither gRPC nor a helper process."""
         problems, servers = {}, self.settings.servers
-        servers = tuple(dict.fromkeys([*_roster.shared(servers).addresses, *servers]))
+        servers = tuple(dict.fromkeys([*filter(self.settings.may_call, _roster.shared(servers).addresses), *servers]))
         until = _clock.now() + seconds
         for most in NEAR_SECONDS, math.inf:
             for number, server in enumerate(servers):
