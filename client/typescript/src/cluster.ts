@@ -5,6 +5,7 @@
 // node or on a new connection. So a slow link does not look like a frozen node.
 
 import {bodyOf, FilaError, unavailable} from "./errors.js";
+import {isSafeForToken} from "./plain_text.js";
 import {compare, indexOf, isWaryOf, knowsLeaderOfSeveral, needsLeaderAgainst, NodeStatus, waitAfter, worthOf} from "./ranking.js";
 import {after, cancel, inBackground, now, sleep, Timer} from "./timers.js";
 import {Exchange, parsed, Request, Transport} from "./transport.js";
@@ -19,6 +20,12 @@ const LOOK_INTERVAL = 20;
 interface Probe {
   sentAt: number;
   exchange: Exchange;
+}
+
+export interface Habits {
+  discover: boolean;  // it also uses advertised addresses
+  guardsToken: boolean;  // but only those that are safe for its token
+  lasting: boolean;  // otherwise, it does nothing between calls
 }
 
 export class Node {
@@ -56,8 +63,7 @@ export class Cluster {
   private isTicking = false;
   private isClosed = false;
 
-  /** Unless it is `lasting`, it does nothing between calls. */
-  constructor(urls: string[], private readonly transport: Transport, private readonly habits: {discover: boolean; lasting: boolean}) {
+  constructor(urls: string[], private readonly transport: Transport, private readonly habits: Habits) {
     this.given = urls.map((url) => new Node(url, true));
     for (const node of this.given) this.nodes.set(node.url, node);
   }
@@ -246,7 +252,8 @@ export class Cluster {
     if (!this.habits.discover) return;
     // With another scheme, the token could leave its TLS.
     const scheme = this.given[0].url.split(":")[0] + ":";
-    const urls = members.map((voter) => parsed(voter.http_url ?? "")).flatMap((url) => url?.protocol === scheme ? url.origin : []);
+    const urls = members.map((voter) => parsed(voter.http_url ?? "")).flatMap((url) => url?.protocol === scheme ? url.origin : [])
+      .filter((url) => !this.habits.guardsToken || isSafeForToken(url));
     for (const node of [...this.nodes.values()].filter((each) => !each.isGiven && !urls.includes(each.url))) {
       this.cut(node, unavailable(`${node.url} has left the cluster`, true));
       this.nodes.delete(node.url);

@@ -1,7 +1,8 @@
 // The entry "fila/fetch": a producer that needs only fetch, for serverless and edge runtimes.
 
 import {FilaError, unavailable} from "./errors.js";
-import {FUNCTION} from "./options.js";
+import {FLAG, FUNCTION} from "./options.js";
+import {allowsInsecureToken, checkProxyOfFetch, checkServers} from "./plain_text.js";
 import {clientOptions, Producer, PRODUCER_OPTIONS, ProducerOptions} from "./producer.js";
 import {Answer, checkedToken, headersOf, Transport, urlsOf} from "./transport.js";
 
@@ -12,14 +13,21 @@ export interface ClientOptions extends ProducerOptions {
   servers: string | readonly string[];
   /** Default: the global one. */
   fetch?: typeof fetch;
+  /** For a runtime without environment variables. Default: FILA_CLIENT_ALLOW_INSECURE_TOKEN. */
+  allowInsecureToken?: boolean;
 }
 
 /** Adds tasks and reads their results. It uses only the addresses that you give, and does nothing between calls. */
 export class Client extends Producer {
   constructor(...given: [options: ClientOptions]) {
-    const options = clientOptions<ClientOptions>(given, {...PRODUCER_OPTIONS, fetch: FUNCTION});
-    const urls = urlsOf(options.servers ?? [], false);
-    super(urls, transportOf(options.fetch, checkedToken(options.token ?? "")), {discover: false, lasting: false}, options);
+    const options = clientOptions<ClientOptions>(given, {...PRODUCER_OPTIONS, fetch: FUNCTION, allowInsecureToken: FLAG});
+    const urls = urlsOf(options.servers ?? [], false), token = checkedToken(options.token ?? "");
+    const guardsToken = token !== "" && !(options.allowInsecureToken ?? allowsInsecureToken());
+    if (guardsToken) {
+      checkServers(urls, "an https URL");
+      checkProxyOfFetch(urls);
+    }
+    super(urls, transportOf(options.fetch, token), {discover: false, guardsToken, lasting: false}, options);
   }
 }
 

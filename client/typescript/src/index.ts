@@ -4,6 +4,7 @@ import type {Handler, ResumableHandler} from "./delivery.js";
 import type {Connection} from "./keeper_messages.js";
 import {NodeTransport} from "./node_transport.js";
 import {CHECKED_LATER, FLAG, limitArguments} from "./options.js";
+import {allowsInsecureToken, checkServers} from "./plain_text.js";
 import {clientOptions, Producer, PRODUCER_OPTIONS, ProducerOptions} from "./producer.js";
 import {Queue as PlainQueue, QueueOptions} from "./queue.js";
 import {urlsOf} from "./transport.js";
@@ -47,7 +48,8 @@ export class Client extends Producer {
     const options = clientOptions<ClientOptions>(given, CLIENT_OPTIONS);
     if (options.token !== undefined && options.tokenFile) throw new TypeError("token can't be used together with tokenFile");
     const connection = connectionOf(options);
-    super(connection.urls, new NodeTransport(connection.files), {discover: connection.discover, lasting: true}, options);
+    const {urls, files, discover, guardsToken} = connection;
+    super(urls, new NodeTransport(files), {discover, guardsToken, lasting: true}, options);
     this.connection = connection;
   }
 
@@ -92,5 +94,7 @@ function connectionOf(options: ClientOptions): Connection {
   } = options;
   const urls = urlsOf(servers, Boolean(tlsCa || tlsCert));
   const discover = options.discover ?? urls.every((url) => new URL(url).pathname === "/");
-  return {urls, files: {tlsCa, tlsCert, tlsKey, token, tokenFile}, discover};
+  const guardsToken = Boolean(token || tokenFile) && !allowsInsecureToken();
+  if (guardsToken) checkServers(urls, "FILA_CLIENT_TLS_CA");
+  return {urls, files: {tlsCa, tlsCert, tlsKey, token, tokenFile}, discover, guardsToken};
 }

@@ -8,6 +8,7 @@ export interface Connection {
   urls: string[];
   files: Files;
   discover: boolean;
+  guardsToken: boolean;
 }
 
 export interface KeeperSettings extends Connection {

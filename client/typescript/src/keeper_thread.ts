@@ -10,13 +10,14 @@ import {NodeTransport} from "./node_transport.js";
 
 const links = new Map<string, ReturnType<typeof connect>>();
 
-function connect({urls, files, discover}: Connection) {
+function connect({urls, files, discover, guardsToken}: Connection) {
   const transport = new NodeTransport(files);
-  return {transport, cluster: new Cluster(urls, transport, {discover, lasting: true}), keepers: 0};
+  return {transport, cluster: new Cluster(urls, transport, {discover, guardsToken, lasting: true}), keepers: 0};
 }
 
 function start(settings: KeeperSettings, port: MessagePort): void {
-  const key = JSON.stringify([settings.urls, settings.files, settings.discover]), link = links.get(key) ?? connect(settings);
+  const key = JSON.stringify([settings.urls, settings.files, settings.discover, settings.guardsToken]);
+  const link = links.get(key) ?? connect(settings);
   const keeper = new Keeper(settings, link.cluster, link.transport, (message) => port.postMessage(message));
   links.set(key, link);
   link.keepers++;

@@ -2,7 +2,7 @@
 
 import {Batches, isReceipt} from "./batches.js";
 import {Calls, Logger} from "./calls.js";
-import {Cluster} from "./cluster.js";
+import {Cluster, Habits} from "./cluster.js";
 import {BatchError} from "./errors.js";
 import {aroundEnqueue, Hook} from "./hooks.js";
 import {checked, checkedArguments, FLAG, limitArguments, Rule, tagOf, TEXT} from "./options.js";
@@ -17,7 +17,7 @@ const HOOK_METHODS = ["aroundEnqueue", "aroundHandler"];
 export interface ProducerOptions {
   /** The nodes' HTTP addresses, such as "10.0.0.1:8080,10.0.0.2:8080", or a proxy's URL. */
   servers?: string | readonly string[];
-  /** Sent with every call. */
+  /** Sent with every call. Without TLS, it goes only to loopback, unless FILA_CLIENT_ALLOW_INSECURE_TOKEN is true. */
   token?: string;
   /** For how many milliseconds a call is repeated until its outcome is known. Default: 30,000. */
   timeout?: number;
@@ -39,7 +39,7 @@ export class Producer {
   private readonly batches: Batches;
 
   /** @internal */
-  constructor(urls: string[], transport: Transport, habits: {discover: boolean; lasting: boolean}, options: ProducerOptions) {
+  constructor(urls: string[], transport: Transport, habits: Habits, options: ProducerOptions) {
     const {timeout = 30_000, hooks = [], logger = console} = options;
     this.hooks = [...hooks];
     if (!(this.hooks as []).every(isHook)) throw new TypeError("a hook must be an object with the method aroundEnqueue, aroundHandler or both");

@@ -136,6 +136,34 @@ export async function aTokenFileIsUtf8() {
   }
 }
 
+export async function aTokenWithoutTlsGoesOnlyToLoopback() {
+  const token = "secret", refusal = {name: "TypeError", message: /in plain text.*FILA_CLIENT_ALLOW_INSECURE_TOKEN=true/};
+  const local = ["LocalHost:1", "127.9.8.7:1", "[::1]:1", "[::ffff:127.0.0.1]:1", "https://node.test"];
+  for (const Kind of [Client, FetchClient]) {
+    for (const server of ["node.test", "128.0.0.1", "[::]", "[::ffff:10.0.0.1]", "localhost.test", "127.0.0.1.test/fila"]) {
+      delete process.env.FILA_CLIENT_ALLOW_INSECURE_TOKEN;
+      assert.throws(() => new Kind({servers: [...local, server], token}), refusal, server);
+      await new Kind({servers: local, token}).close();
+      await new Kind({servers: server}).close();
+      process.env.FILA_CLIENT_ALLOW_INSECURE_TOKEN = "true";
+      await new Kind({servers: server, token}).close();
+    }
+  }
+  assert.throws(() => new FetchClient({servers: "node.test", token, allowInsecureToken: false}), refusal);
+  delete process.env.FILA_CLIENT_ALLOW_INSECURE_TOKEN;
+  await new FetchClient({servers: "node.test", token, allowInsecureToken: true}).close();
+}
+
+export async function fetchTakesNoTokenToAProxy() {
+  const open = () => new FetchClient({servers: "127.0.0.1:1,https://node.test", token: "secret"});
+  Object.assign(process.env, {http_proxy: "http://proxy.test", no_proxy: "", NODE_USE_ENV_PROXY: ""});
+  await open().close();
+  process.env.NODE_USE_ENV_PROXY = "1";
+  assert.throws(open, /add 127.0.0.1 to NO_PROXY/);
+  process.env.no_proxy = "localhost, 127.0.0.1";
+  await open().close();
+}
+
 export async function aWorkerNamesTheVersionOfItsPackage() {
   queue.work(() => 1);
   await queue.wait(await queue.enqueue(1));

@@ -5,6 +5,11 @@ interface Probe {
     sentAt: number;
     exchange: Exchange;
 }
+export interface Habits {
+    discover: boolean;
+    guardsToken: boolean;
+    lasting: boolean;
+}
 export declare class Node {
     readonly url: string;
     readonly isGiven: boolean;
@@ -37,11 +42,7 @@ export declare class Cluster {
     private timer?;
     private isTicking;
     private isClosed;
-    /** Unless it is `lasting`, it does nothing between calls. */
-    constructor(urls: string[], transport: Transport, habits: {
-        discover: boolean;
-        lasting: boolean;
-    });
+    constructor(urls: string[], transport: Transport, habits: Habits);
     get id(): string;
     get isReachable(): boolean;
     /** Call this when a call begins, and the returned function when it has ended. */

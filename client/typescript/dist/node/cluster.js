@@ -7,6 +7,7 @@
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.closed = exports.Cluster = exports.Node = void 0;
 const errors_js_1 = require("./errors.js");
+const plain_text_js_1 = require("./plain_text.js");
 const ranking_js_1 = require("./ranking.js");
 const timers_js_1 = require("./timers.js");
 const transport_js_1 = require("./transport.js");
@@ -36,7 +37,6 @@ class Node {
 }
 exports.Node = Node;
 class Cluster {
-    /** Unless it is `lasting`, it does nothing between calls. */
     constructor(urls, transport, habits) {
         this.transport = transport;
         this.habits = habits;
@@ -254,7 +254,8 @@ class Cluster {
             return;
         // With another scheme, the token could leave its TLS.
         const scheme = this.given[0].url.split(":")[0] + ":";
-        const urls = members.map((voter) => (0, transport_js_1.parsed)(voter.http_url ?? "")).flatMap((url) => url?.protocol === scheme ? url.origin : []);
+        const urls = members.map((voter) => (0, transport_js_1.parsed)(voter.http_url ?? "")).flatMap((url) => url?.protocol === scheme ? url.origin : [])
+            .filter((url) => !this.habits.guardsToken || (0, plain_text_js_1.isSafeForToken)(url));
         for (const node of [...this.nodes.values()].filter((each) => !each.isGiven && !urls.includes(each.url))) {
             this.cut(node, (0, errors_js_1.unavailable)(`${node.url} has left the cluster`, true));
             this.nodes.delete(node.url);

@@ -18,15 +18,21 @@ Object.defineProperty(exports, "__esModule", { value: true });
 exports.Client = void 0;
 const errors_js_1 = require("./errors.js");
 const options_js_1 = require("./options.js");
+const plain_text_js_1 = require("./plain_text.js");
 const producer_js_1 = require("./producer.js");
 const transport_js_1 = require("./transport.js");
 __exportStar(require("./common.js"), exports);
 /** Adds tasks and reads their results. It uses only the addresses that you give, and does nothing between calls. */
 class Client extends producer_js_1.Producer {
     constructor(...given) {
-        const options = (0, producer_js_1.clientOptions)(given, { ...producer_js_1.PRODUCER_OPTIONS, fetch: options_js_1.FUNCTION });
-        const urls = (0, transport_js_1.urlsOf)(options.servers ?? [], false);
-        super(urls, transportOf(options.fetch, (0, transport_js_1.checkedToken)(options.token ?? "")), { discover: false, lasting: false }, options);
+        const options = (0, producer_js_1.clientOptions)(given, { ...producer_js_1.PRODUCER_OPTIONS, fetch: options_js_1.FUNCTION, allowInsecureToken: options_js_1.FLAG });
+        const urls = (0, transport_js_1.urlsOf)(options.servers ?? [], false), token = (0, transport_js_1.checkedToken)(options.token ?? "");
+        const guardsToken = token !== "" && !(options.allowInsecureToken ?? (0, plain_text_js_1.allowsInsecureToken)());
+        if (guardsToken) {
+            (0, plain_text_js_1.checkServers)(urls, "an https URL");
+            (0, plain_text_js_1.checkProxyOfFetch)(urls);
+        }
+        super(urls, transportOf(options.fetch, token), { discover: false, guardsToken, lasting: false }, options);
     }
 }
 exports.Client = Client;

@@ -18,6 +18,7 @@ Object.defineProperty(exports, "__esModule", { value: true });
 exports.Queue = exports.Client = exports.WorkerStuck = exports.Snooze = exports.Retry = exports.Reject = void 0;
 const node_transport_js_1 = require("./node_transport.js");
 const options_js_1 = require("./options.js");
+const plain_text_js_1 = require("./plain_text.js");
 const producer_js_1 = require("./producer.js");
 const queue_js_1 = require("./queue.js");
 const transport_js_1 = require("./transport.js");
@@ -40,7 +41,8 @@ class Client extends producer_js_1.Producer {
         if (options.token !== undefined && options.tokenFile)
             throw new TypeError("token can't be used together with tokenFile");
         const connection = connectionOf(options);
-        super(connection.urls, new node_transport_js_1.NodeTransport(connection.files), { discover: connection.discover, lasting: true }, options);
+        const { urls, files, discover, guardsToken } = connection;
+        super(urls, new node_transport_js_1.NodeTransport(files), { discover, guardsToken, lasting: true }, options);
         /** @internal Those that run. */
         this.workers = new Set();
         /** @internal */
@@ -80,5 +82,8 @@ function connectionOf(options) {
     const { tlsCa = env.FILA_CLIENT_TLS_CA, tlsCert = env.FILA_CLIENT_TLS_CERT, tlsKey = env.FILA_CLIENT_TLS_KEY, token, tokenFile = token === undefined ? env.FILA_CLIENT_TOKEN_FILE : undefined, servers = defaultServers(), } = options;
     const urls = (0, transport_js_1.urlsOf)(servers, Boolean(tlsCa || tlsCert));
     const discover = options.discover ?? urls.every((url) => new URL(url).pathname === "/");
-    return { urls, files: { tlsCa, tlsCert, tlsKey, token, tokenFile }, discover };
+    const guardsToken = Boolean(token || tokenFile) && !(0, plain_text_js_1.allowsInsecureToken)();
+    if (guardsToken)
+        (0, plain_text_js_1.checkServers)(urls, "FILA_CLIENT_TLS_CA");
+    return { urls, files: { tlsCa, tlsCert, tlsKey, token, tokenFile }, discover, guardsToken };
 }

@@ -4,6 +4,7 @@ export interface Connection {
     urls: string[];
     files: Files;
     discover: boolean;
+    guardsToken: boolean;
 }
 export interface KeeperSettings extends Connection {
     queue: string;

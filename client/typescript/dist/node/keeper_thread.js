@@ -7,12 +7,13 @@ const cluster_js_1 = require("./cluster.js");
 const keeper_js_1 = require("./keeper.js");
 const node_transport_js_1 = require("./node_transport.js");
 const links = new Map();
-function connect({ urls, files, discover }) {
+function connect({ urls, files, discover, guardsToken }) {
     const transport = new node_transport_js_1.NodeTransport(files);
-    return { transport, cluster: new cluster_js_1.Cluster(urls, transport, { discover, lasting: true }), keepers: 0 };
+    return { transport, cluster: new cluster_js_1.Cluster(urls, transport, { discover, guardsToken, lasting: true }), keepers: 0 };
 }
 function start(settings, port) {
-    const key = JSON.stringify([settings.urls, settings.files, settings.discover]), link = links.get(key) ?? connect(settings);
+    const key = JSON.stringify([settings.urls, settings.files, settings.discover, settings.guardsToken]);
+    const link = links.get(key) ?? connect(settings);
     const keeper = new keeper_js_1.Keeper(settings, link.cluster, link.transport, (message) => port.postMessage(message));
     links.set(key, link);
     link.keepers++;

@@ -7,7 +7,7 @@ import { NewTask, Receipt } from "./tasks.js";
 export interface ProducerOptions {
     /** The nodes' HTTP addresses, such as "10.0.0.1:8080,10.0.0.2:8080", or a proxy's URL. */
     servers?: string | readonly string[];
-    /** Sent with every call. */
+    /** Sent with every call. Without TLS, it goes only to loopback, unless FILA_CLIENT_ALLOW_INSECURE_TOKEN is true. */
     token?: string;
     /** For how many milliseconds a call is repeated until its outcome is known. Default: 30,000. */
     timeout?: number;

@@ -1,4 +1,5 @@
 import { bodyOf, FilaError, unavailable } from "./errors.js";
+import { isSafeForToken } from "./plain_text.js";
 import { compare, indexOf, isWaryOf, knowsLeaderOfSeveral, needsLeaderAgainst, waitAfter, worthOf } from "./ranking.js";
 import { after, cancel, inBackground, now, sleep } from "./timers.js";
 import { parsed } from "./transport.js";
@@ -235,7 +236,8 @@ export class Cluster {
         if (!this.habits.discover)
             return;
         const scheme = this.given[0].url.split(":")[0] + ":";
-        const urls = members.map((voter) => parsed(voter.http_url ?? "")).flatMap((url) => url?.protocol === scheme ? url.origin : []);
+        const urls = members.map((voter) => parsed(voter.http_url ?? "")).flatMap((url) => url?.protocol === scheme ? url.origin : [])
+            .filter((url) => !this.habits.guardsToken || isSafeForToken(url));
         for (const node of [...this.nodes.values()].filter((each) => !each.isGiven && !urls.includes(each.url))) {
             this.cut(node, unavailable(`${node.url} has left the cluster`, true));
             this.nodes.delete(node.url);

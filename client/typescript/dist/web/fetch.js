@@ -1,13 +1,19 @@
 import { unavailable } from "./errors.js";
-import { FUNCTION } from "./options.js";
+import { FLAG, FUNCTION } from "./options.js";
+import { allowsInsecureToken, checkProxyOfFetch, checkServers } from "./plain_text.js";
 import { clientOptions, Producer, PRODUCER_OPTIONS } from "./producer.js";
 import { checkedToken, headersOf, urlsOf } from "./transport.js";
 export * from "./common.js";
 export class Client extends Producer {
     constructor(...given) {
-        const options = clientOptions(given, { ...PRODUCER_OPTIONS, fetch: FUNCTION });
-        const urls = urlsOf(options.servers ?? [], false);
-        super(urls, transportOf(options.fetch, checkedToken(options.token ?? "")), { discover: false, lasting: false }, options);
+        const options = clientOptions(given, { ...PRODUCER_OPTIONS, fetch: FUNCTION, allowInsecureToken: FLAG });
+        const urls = urlsOf(options.servers ?? [], false), token = checkedToken(options.token ?? "");
+        const guardsToken = token !== "" && !(options.allowInsecureToken ?? allowsInsecureToken());
+        if (guardsToken) {
+            checkServers(urls, "an https URL");
+            checkProxyOfFetch(urls);
+        }
+        super(urls, transportOf(options.fetch, token), { discover: false, guardsToken, lasting: false }, options);
     }
 }
 function transportOf(given, token) {

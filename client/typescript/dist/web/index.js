@@ -1,5 +1,6 @@
 import { NodeTransport } from "./node_transport.js";
 import { CHECKED_LATER, FLAG, limitArguments } from "./options.js";
+import { allowsInsecureToken, checkServers } from "./plain_text.js";
 import { clientOptions, Producer, PRODUCER_OPTIONS } from "./producer.js";
 import { Queue as PlainQueue } from "./queue.js";
 import { urlsOf } from "./transport.js";
@@ -17,7 +18,8 @@ export class Client extends Producer {
         if (options.token !== undefined && options.tokenFile)
             throw new TypeError("token can't be used together with tokenFile");
         const connection = connectionOf(options);
-        super(connection.urls, new NodeTransport(connection.files), { discover: connection.discover, lasting: true }, options);
+        const { urls, files, discover, guardsToken } = connection;
+        super(urls, new NodeTransport(files), { discover, guardsToken, lasting: true }, options);
         this.workers = new Set();
         this.isClosed = false;
         this.connection = connection;
@@ -51,5 +53,8 @@ function connectionOf(options) {
     const { tlsCa = env.FILA_CLIENT_TLS_CA, tlsCert = env.FILA_CLIENT_TLS_CERT, tlsKey = env.FILA_CLIENT_TLS_KEY, token, tokenFile = token === undefined ? env.FILA_CLIENT_TOKEN_FILE : undefined, servers = defaultServers(), } = options;
     const urls = urlsOf(servers, Boolean(tlsCa || tlsCert));
     const discover = options.discover ?? urls.every((url) => new URL(url).pathname === "/");
-    return { urls, files: { tlsCa, tlsCert, tlsKey, token, tokenFile }, discover };
+    const guardsToken = Boolean(token || tokenFile) && !allowsInsecureToken();
+    if (guardsToken)
+        checkServers(urls, "FILA_CLIENT_TLS_CA");
+    return { urls, files: { tlsCa, tlsCert, tlsKey, token, tokenFile }, discover, guardsToken };
 }
