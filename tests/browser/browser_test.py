@@ -263,13 +263,43 @@ def a_token_is_asked_for(page, _):
         page.wait_for("Everything is all right", "h1")
 
 
+def a_token_goes_in_plain_text_only_if_the_reader_agrees(page, _):
+    with Cluster((1,)).guard("secret", caller("ops", "secret", admin=["*"])) as guarded, nginx(guarded.url(1)) as proxy:
+        page.browser.get(proxy.replace("127.0.0.1", "far.localhost") + "/")  # another host, as far as the page knows
+        page.wait_for("Send it in plain text", "#notice")
+        page.browser.execute_script("sessionStorage['fila-token'] = 'secret'")
+        page.browser.refresh()
+        page.wait_for("This cluster asks for a token", "h1")
+        page.browser.find_element("id", "token").send_keys("secret")
+        assert not page.browser.execute_script("return document.querySelector('form.token').checkValidity()")
+        page.browser.find_element("id", "insecure").click()
+        page.click("Use it")
+        page.wait_for("Everything is all right", "h1")
+        page.browser.get("about:blank")
+
+
+def a_token_stays_in_its_tunnel(page, _):
+    page.open()
+    called = page.browser.execute_async_script("""
+        import("./api.js").then(({learnUrls, useToken, way}) => {
+          const urls = ["http://far.localhost:1", "http://127.0.0.2:1", "https://far.localhost:1"];
+          useToken("secret");
+          learnUrls({node_id: 1, nodes: urls.map((url, place) => ({node_id: 7 + place, url}))});
+          sessionStorage.removeItem("fila-token");
+          arguments[0](urls.filter((url) => way.urls.includes(url)));
+        });""")
+    page.browser.get("about:blank")
+    assert called == ["http://127.0.0.2:1", "https://far.localhost:1"], called
+
+
 TESTS = (the_overview_agrees_with_fila_status, a_group_of_dead_letters_is_redriven, the_shown_command_does_the_same,
          settings_are_changed, a_dialog_does_not_outlive_its_view, an_unknown_address_is_reported,
          markup_in_a_task_is_only_text, the_shown_command_changes_only_its_task, a_filter_lists_what_it_cancels,
          a_payload_is_shown_exactly, the_page_works_under_a_path_of_a_proxy, *work_views.TESTS,
          *waiting_views.TESTS, *group_views.TESTS, *failure_views.TESTS, *history_views.TESTS, *retry_views.TESTS,
          texts_have_enough_contrast, a_hundred_thousand_events_are_smooth,
-         the_past_keeps_its_leaders, a_token_is_asked_for, *member_views.TESTS, *protocol_views.TESTS,
+         the_past_keeps_its_leaders, a_token_is_asked_for, a_token_goes_in_plain_text_only_if_the_reader_agrees,
+         a_token_stays_in_its_tunnel, *member_views.TESTS, *protocol_views.TESTS,
          an_election_is_seen, the_page_survives_its_node)
 
 

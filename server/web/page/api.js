@@ -1,6 +1,9 @@
 // Calls the nodes' HTTP API. If the node that served this page dies, the calls go to another one.
 
 const TOKEN = "fila-token";
+const INSECURE_TOKEN = "fila-allow-insecure-token";  // set if the reader has said that the network is encrypted
+const SAFE_FOR_TOKEN =
+    /^https:|^http:\/\/(localhost|127(\.\d+){3}|\[::1\]|\[::ffff:(127\.|7f..:)[\da-f.]+\])(:\d+)?(\/|$)/i;
 const READ_MILLISECONDS = 8_000;
 const WRITE_MILLISECONDS = 35_000;  // a node keeps a call for up to 30 s while there is no leader
 
@@ -25,13 +28,20 @@ export const way = {
   tokenMissing: false
 };
 
+// Whether a token for this URL would cross a network in plain text.
+/** @type {(url: string) => boolean} */
+export const exposesToken = (url) => !SAFE_FOR_TOKEN.test(url);
+
+/** @type {(url: string) => boolean} */
+export const mayGetToken = (url) => !exposesToken(url) || sessionStorage.getItem(INSECURE_TOKEN) !== null;
+
 // Learns from the current node's /web/state where the others are. Returns whether any of them is new.
 export function learnUrls({node_id: id, nodes}) {
   if (way.current === way.home) way.homeId = id;
   // The browser may know this page's node by another name than the nodes do, such as localhost.
   const others = nodes.filter((node) => node.url && node.node_id !== way.homeId).map((node) => node.url);
   const known = way.urls.length;
-  way.urls = [...new Set([...way.urls, ...others])];
+  way.urls = [...new Set([...way.urls, ...others.filter((url) => !hasToken() || mayGetToken(url))])];
   return way.urls.length > known;
 }
 
@@ -41,17 +51,18 @@ const denials = new Map();
 addEventListener("hashchange", () => denials.clear());
 addEventListener("focus", () => denials.clear());
 
-export function useToken(token) {
+export function useToken(token, {allowInsecure = false} = {}) {
   denials.clear();
+  if (allowInsecure) sessionStorage.setItem(INSECURE_TOKEN, "true");
   sessionStorage.setItem(TOKEN, token);
   way.tokenMissing = false;
 }
 
 export const hasToken = () => sessionStorage.getItem(TOKEN) !== null;
 
-function headers() {
+function headers(node) {
   const token = sessionStorage.getItem(TOKEN);
-  return token ? {Authorization: `Bearer ${token}`} : {};
+  return token && mayGetToken(node) ? {Authorization: `Bearer ${token}`} : {};
 }
 
 async function send(node, path, query, how) {
@@ -81,7 +92,7 @@ export async function callNode(node, method, path, {query, body, signal, millise
   const limit = AbortSignal.timeout(milliseconds ?? (method === "GET" ? READ_MILLISECONDS : WRITE_MILLISECONDS));
   const response = await send(node, path, query, {
     method,
-    headers: body ? {...headers(), "Content-Type": "application/json"} : headers(),
+    headers: body ? {...headers(node), "Content-Type": "application/json"} : headers(node),
     body: body && JSON.stringify(body),
     signal: signal ? AbortSignal.any([signal, limit]) : limit,
   });
@@ -120,7 +131,7 @@ export const findTask = (id, signal) => readById("/v1/tasks", id, {}, signal);
 
 // Yields the objects of a node's event stream. This is no EventSource, because that can't send a token.
 export async function* stream(node, path, query, signal) {
-  const response = await send(node, path, query, {method: "GET", headers: headers(), signal});
+  const response = await send(node, path, query, {method: "GET", headers: headers(node), signal});
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (;;) {

@@ -1,7 +1,7 @@
 // The frame around the views: navigation, theme, keys, and what the page has to say about itself.
 
 import {allFailures} from "./all_failures.js";
-import {useToken, way} from "./api.js";
+import {exposesToken, useToken, way} from "./api.js";
 import {cluster, homeIsGone, nodeOf, onChange, watchCluster} from "./cluster.js";
 import {inform} from "./dialog.js";
 import {el, render} from "./dom.js";
@@ -112,12 +112,20 @@ function drawTop() {
 function tokenForm() {
   const use = (event) => {
     event.preventDefault();
-    useToken(event.target.elements.token.value.trim());
+    const {token, insecure} = event.target.elements;
+    useToken(token.value.trim(), {allowInsecure: insecure?.checked});
     location.reload();
   };
   return el("form", {class: "token", onsubmit: use, "data-key": "token"}, el("label", {"for": "token"}, "Token"),
       el("input", {id: "token", name: "token", type: "password", autocomplete: "off", required: true}),
-      el("button", {}, "Use it"), el("small", {}, "It stays in this tab."));
+      el("button", {}, "Use it"), el("small", {}, "It stays in this tab."), exposesToken(way.home) && insecureChoice());
+}
+
+// A browser can't read FILA_CLIENT_ALLOW_INSECURE_TOKEN, and only the reader knows the way from there to the node.
+function insecureChoice() {
+  return el("label", {class: "insecure"}, el("input", {id: "insecure", type: "checkbox", required: true}),
+      "Send it in plain text, because this network is already encrypted. ",
+      "If it is not, open this page with https, or through a tunnel to localhost.");
 }
 
 // What the reader should know about the page itself, in one quiet line.

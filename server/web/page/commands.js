@@ -1,6 +1,6 @@
 // The same action as commands for a terminal.
 
-import {hasToken} from "./api.js";
+import {hasToken, mayGetToken} from "./api.js";
 import {cluster} from "./cluster.js";
 import {allNodes} from "./members.js";
 
@@ -24,7 +24,8 @@ export function filaCommand(words) {
 
 export function grpcurlCommand(method, request) {
   const plain = location.protocol === "http:" ? ["-plaintext"] : [];
-  const token = hasToken() ? ["-H \"authorization: Bearer $(cat \"$FILA_CLIENT_TOKEN_FILE\")\""] : [];
+  const sendsToken = hasToken() && mayGetToken(`${location.protocol}//${server()}`);
+  const token = sendsToken ? ["-H \"authorization: Bearer $(cat \"$FILA_CLIENT_TOKEN_FILE\")\""] : [];
   return [
     "grpcurl", ...plain, ...token, "-d", quote(JSON.stringify(request)), quote(server()), `fila.v1.${method}`
   ].join(" ");
