@@ -3,9 +3,9 @@
 #include <utf8.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <iterator>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "common/text/names.h"
 
@@ -40,23 +40,43 @@ std::string EscapedByte(char byte) {
   }
 }
 
-}  // namespace
-
-std::string EscapeLine(std::string_view text) {
-  if (std::ranges::all_of(text, [](unsigned char c) { return absl::ascii_isprint(c); })) return std::string(text);
+std::string AsBytes(std::string_view character) {
   std::string escaped;
-  while (!text.empty()) {
+  for (const char byte : character) escaped += EscapedByte(byte);
+  return escaped;
+}
+
+// Every character that needs an escape is below U+10000.
+std::string AsCodePoint(std::string_view character) {
+  const uint32_t code = CharacterLength(character) == 0 ? 0xFFFD : utf8::unchecked::peek_next(character.begin());
+  return absl::StrCat("\\u", absl::Hex(code, absl::kZeroPad4));
+}
+
+// The one rule for what a terminal must not get. Only the notation differs.
+std::string EscapeWith(std::string (*notation)(std::string_view), std::string_view text) {
+  const auto is_plain = [](char c) { return c >= ' ' && c <= '~'; };
+  std::string escaped;
+  while (true) {
+    const auto plain = static_cast<size_t>(std::ranges::find_if_not(text, is_plain) - text.begin());
+    escaped += text.substr(0, plain);
+    text.remove_prefix(plain);
+    if (text.empty()) return escaped;
     const size_t length = CharacterLength(text);
     const std::string_view character = text.substr(0, std::max<size_t>(length, 1));
     if (length > 0 && IsPrintable(character) && !DisturbsLine(character)) {
       escaped += character;
     } else {
-      for (const char byte : character) escaped += EscapedByte(byte);
+      escaped += notation(character);
     }
     text.remove_prefix(character.size());
   }
-  return escaped;
 }
+
+}  // namespace
+
+std::string EscapeLine(std::string_view text) { return EscapeWith(AsBytes, text); }
+
+std::string EscapeEncoded(std::string_view line) { return EscapeWith(AsCodePoint, line); }
 
 std::string ReplaceInvalidUtf8(std::string_view text) {
   std::string valid;

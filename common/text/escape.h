@@ -12,6 +12,10 @@ namespace fila {
 // so a second call changes nothing.
 std::string EscapeLine(std::string_view text);
 
+// Writes the same characters as \u009b and so on. For one line of JSON, or a TOML string in double quotes: their
+// encoders leave some of them as they are, and a parser reads the same value afterwards.
+std::string EscapeEncoded(std::string_view line);
+
 // Writes '?' for each sequence that is not UTF-8, so the text never grows.
 std::string ReplaceInvalidUtf8(std::string_view text);
 

@@ -2,7 +2,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
+#include "common/text/escape.h"
 #include "common/text/names.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/duration.pb.h"
@@ -117,22 +117,6 @@ void PutBytes(const std::string& name, std::string_view bytes, Json& json) {
   }
 }
 
-std::string Print(const Json& json) {
-  const std::string text = json.dump(-1, ' ', false, Json::error_handler_t::replace);
-  if (IsPrintable(text)) return text;
-  // The library does not escape DEL and U+0080 to U+009F, and terminals obey some of them. They only occur in strings,
-  // so escaping them here is safe.
-  std::string printable;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const auto c = static_cast<unsigned char>(text[i]);
-    const bool two = c == 0xC2 && static_cast<unsigned char>(text[i + 1]) < 0xA0;
-    if (c == 0x7F || two) {
-      absl::StrAppendFormat(&printable, "\\u%04x", two ? static_cast<unsigned char>(text[++i]) : c);
-    } else {
-      printable += text[i];
-    }
-  }
-  return printable;
-}
+std::string Print(const Json& json) { return EscapeEncoded(json.dump(-1, ' ', false, Json::error_handler_t::replace)); }
 
 }  // namespace fila::cli

@@ -3,6 +3,7 @@
 #include <ostream>
 #include <vector>
 
+#include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cpp/cluster/ask_servers.h"
 #include "client/cpp/cluster/credence.h"
@@ -58,7 +59,7 @@ int RunHealth(const Common& common, const HealthSettings& settings, Console& con
       const nlohmann::ordered_json json = {{"server", server},
                                            {"live", health != client::Health::kUnreachable},
                                            {"ready", health == client::Health::kServing}};
-      console.out << json.dump() << '\n';
+      console.out << Print(json) << '\n';
     } else {
       console.out << server << ' ' << Describe(health) << '\n';
     }

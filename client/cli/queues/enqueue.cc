@@ -222,7 +222,7 @@ class OrderedSender {
   void Report(const Slot& slot) {
     const absl::StatusOr<client::Enqueued>& result = *slot.result;
     if (result.ok()) {
-      absl::StrAppend(&receipts_, ReceiptLine(common_, *result), "\n");
+      absl::StrAppend(&receipts_, DataForOut(console_, ReceiptLine(common_, *result)), "\n");
       AdaptWindow(slot);
       return;
     }
@@ -449,7 +449,7 @@ int SendOne(const Common& common, const EnqueueSettings& settings, std::string p
   }
   if (result->ok() && settings.until == EnqueueSettings::Until::kEnded) return kExitDone;
   if (result->ok()) {
-    const absl::Status written = Write(console.out, ReceiptLine(common, **result) + "\n");
+    const absl::Status written = Write(console.out, DataForOut(console, ReceiptLine(common, **result)) + "\n");
     if (written.ok()) return kExitDone;
     console.err << "fila: enqueue: " << written.message()
                 << "; the task was added: task_id=" << Escape((*result)->receipt.task_id()) << std::endl;

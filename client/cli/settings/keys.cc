@@ -15,6 +15,7 @@
 #include "client/cli/queues/queue_keys.h"
 #include "common/proto/proto_fields.h"
 #include "common/proto/proto_time.h"
+#include "common/text/escape.h"
 #include "common/text/names.h"
 #include "common/text/rate_text.h"
 #include "common/text/values.h"
@@ -56,7 +57,7 @@ constexpr SettingKey kScheduleKeys[] = {
 std::string TomlText(const std::string& text) {
   std::ostringstream out;
   out << toml::toml_formatter(toml::value<std::string>(text), toml::format_flags::allow_unicode_strings);
-  return out.str();
+  return EscapeEncoded(out.str());
 }
 
 std::string TomlDuration(absl::Duration duration) {

@@ -349,6 +349,40 @@ class OthersText(Case):
         NODES.shell(said.partition("to bring it back: ")[2])
         self.assertEqual([(task["task_id"], task["state"]) for task in self.tasks()], [(task_id, "TASK_STATE_READY")])
 
+    def test_is_escaped_in_json_and_imported_unchanged(self) -> None:
+        self.on_queue("enqueue", "--task-id", self.NAME, "--header", f"{self.NAME}={self.TEXT}", self.TEXT)
+        listed = self.on_queue("task", "list", "--json", "--payload")[1]
+        self.assert_escaped(listed, r"a\u202a\u202e", r"\u007f\u0085\u009b")
+        self.shows(("task", "get", self.NAME, "--json"), r"a\u202a")
+        self.shows(("work", "--json"), r"a\u202a", r"\u009b")
+        self.setUp()
+        self.fila("task", "import", "--queue", self.queue, saved(listed.encode()))
+        task, = self.tasks("--payload")
+        self.assertEqual((task["task"]["task_id"], task["payload"], task["headers"]),
+                         (self.NAME, self.TEXT, {self.NAME: self.TEXT}))
+
+    def test_is_escaped_in_an_export_and_applied_unchanged(self) -> None:
+        text = "".join(map(chr, range(1, 0xa1))) + self.NAME + "ação \\u009b 😀"
+        with Cluster((1,)) as first, Cluster((1,)) as second:
+            first.fila("queue", "create", "mail")
+            first.fila("group", "update", "mail", self.NAME, "--rate", "1")
+            first.fila("schedule", "create", "report", "--every", "1d", "--queue", "mail", "--group", self.NAME,
+                       "--header", f"{self.NAME}={text}", "--payload", text)
+            exported = first.fila("export")
+            self.assert_escaped(exported, r'groups."a\u202a', "ação", "😀")
+            self.assert_escaped(second.fila("apply", saved(exported.encode())))
+            self.assertEqual(second.fila("export"), exported)
+            second.fila("schedule", "run", "report")
+            task, = second.json("task", "list", "--queue", "mail", "--payload")
+            self.assertEqual((task["payload"], task["headers"][self.NAME]), (text, text))
+
+    def test_is_escaped_in_receipts_on_a_terminal(self) -> None:
+        screen, terminal = os.openpty()
+        with open(screen, "rb", buffering=0) as shown, open(terminal, "wb", buffering=0) as output:
+            subprocess.run([PROGRAMS / "fila", "enqueue", "--task-id", self.NAME, "x", "--queue", self.queue],
+                           env=NODES.environment, stdout=output, check=True)
+            self.assertIn(f"ACK task_id={self.NAME_SHOWN} ", shown.readline().decode())
+
     def test_is_escaped_in_the_log(self):
         with Cluster((1,)).guard("secret", caller("ops", "secret", enqueue=["*"], admin=["*"])) as node:
             node.fila("enqueue", "--task-id", self.NAME, "x")
@@ -359,7 +393,7 @@ class OthersText(Case):
     def test_stays_as_it_is_where_it_is_data(self):
         add = ("enqueue", "--task-id", self.NAME, self.TEXT)
         self.assertIn(f"ACK task_id={self.NAME} ", self.on_queue(*add)[1])
-        self.assertIn(self.NAME, self.on_queue("task", "list", "--json")[1])
+        self.assertEqual(self.tasks()[0]["task_id"], self.NAME)
         self.assertEqual(self.tasks("--payload")[0]["payload"], self.TEXT)
         self.assertTrue(self.on_queue("task", "get", self.NAME)[1].endswith(f"\n\n{self.TEXT}\n"))
         self.assertEqual(self.on_queue("work", "--exec", "cat")[1], self.TEXT)
