@@ -59,6 +59,7 @@ fila_test_packages=(
   gunicorn php-cli libacl1 libapparmor1  # endpoints for fila work --post; the libraries are for PHP-FPM (see tools.sh)
   postgresql pgbouncer python3-psycopg2  # the outbox; its tests start servers of their own
   esbuild  # bundles the TypeScript package
+  e2fsprogs xfsprogs btrfs-progs  # full disks with real file systems
   spin  # checks the model of rule 20
   clang-tidy eslint flake8 shellcheck
   "${fila_deb_packages[@]}" "${fila_release_packages[@]}"  # the download

@@ -8,16 +8,23 @@
 #include <cstdint>
 #include <string>
 
+#include "absl/status/status.h"
+
 namespace fila::store {
 
-// Gives the reserve about this size, up to 80 MiB. It only grows if that leaves the disk plenty of room.
+// Gives the reserve about this size, up to 80 MiB. It only grows if that leaves the disk plenty of room, and can need
+// several calls for it. Warns once if root's share of the disk (root_share.h) could make it useless.
 void FitReserve(const std::string& directory, uint64_t bytes);
 
-// 0 if there is none.
+// The space that it really holds, which is less than its size if it is sparse. 0 if there is none.
 uint64_t ReserveBytes(const std::string& directory);
 
-// Returns whether there was one.
+// Deletes the reserve, and waits briefly for its space. Returns false if there is none, or if it keeps the reserve
+// because the space would only go to root.
 bool SpendReserve(const std::string& directory);
+
+// Spends the reserve if the disk is too full to open the store. RESOURCE_EXHAUSTED says what is still missing.
+absl::Status MakeRoomToOpen(const std::string& directory);
 
 // 0 if that can't be read.
 uint64_t AvailableBytes(const std::string& directory);

@@ -12,19 +12,6 @@
 namespace fila::store {
 namespace {
 
-constexpr uint64_t kOpenSpaceMin = uint64_t{8} << 20;
-
-// RocksDB writes when it opens. On a full disk, an assertion in it would end the process.
-absl::Status CheckSpace(const std::string& directory) {
-  std::error_code error;
-  const std::filesystem::space_info space =
-      std::filesystem::space(std::filesystem::path(directory).parent_path(), error);
-  if (error || space.available >= kOpenSpaceMin) return absl::OkStatus();
-  return absl::ResourceExhaustedError(absl::StrCat("the disk of ", directory, " has only ", space.available,
-                                                   " free bytes, and a start needs ", kOpenSpaceMin,
-                                                   ": free some space"));
-}
-
 // RocksDB would take a database without its file CURRENT for a new one, and delete the other files.
 absl::Status CheckExists(const std::string& directory) {
   const std::string current = directory + "/CURRENT";
@@ -54,8 +41,7 @@ absl::StatusOr<std::unique_ptr<rocksdb::DB>> OpenToWrite(const std::string& dire
   std::error_code error;
   std::filesystem::create_directories(directory, error);
   if (error) return absl::ErrnoToStatus(error.value(), absl::StrCat("task state: create ", directory));
-  if (!CheckSpace(directory).ok()) SpendReserve(directory);
-  if (absl::Status space = CheckSpace(directory); !space.ok()) return space;
+  if (absl::Status room = MakeRoomToOpen(directory); !room.ok()) return room;
   std::unique_ptr<rocksdb::DB> db;
   const rocksdb::Status opened = OpenRocks(RocksAccess::kWrite, options, directory, &db);
   if (!opened.ok()) return ToStatus(opened, "open");

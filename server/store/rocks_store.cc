@@ -28,6 +28,7 @@
 #include "server/store/rocks_open.h"
 #include "server/store/rocks_options.h"
 #include "server/store/rocks_status.h"
+#include "server/store/root_share.h"
 #include "server/store/snapshot_table.h"
 #include "server/store/spill.h"
 #include "server/store/state_ahead.h"
@@ -352,6 +353,7 @@ absl::StatusOr<std::vector<queue::QueueRow>> RocksStore::ReadQueueRows() {
 
 StoreSpace RocksStore::space() const {
   StoreSpace space{.needed = spill_needs_ + compaction_needs_};
+  if (space.needed > 0) space.needed += OwedToRoot(options_.directory);
   db_->GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &space.bytes);
   return space;
 }

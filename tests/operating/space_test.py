@@ -1,9 +1,13 @@
 #!/usr/bin/python3
 """Nodes whose disks are low or full. All but the class Limit need root, to mount small disks."""
 
+import contextlib
+import errno
 import os
+import pathlib
 import re
 import shutil
+import subprocess
 import sys
 import threading
 import time
@@ -11,13 +15,15 @@ import unittest
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness import main, output_of, wait_until
+from harness import PATIENCE_SECONDS, main, need, output_of, wait_until
 from harness.cluster import Cluster, Refused
+from unprivileged import NOBODY, UnprivilegedCluster, as_nobody
 
 import fila
 
 MIB = 1 << 20
 PAGE = os.urandom(500_000)
+HAS_OWN_MOUNTS = "FILA_TEST_HAS_OWN_MOUNTS"
 
 
 class Space(unittest.TestCase):
@@ -60,6 +66,11 @@ class Space(unittest.TestCase):
 
     def refusals(self):
         return sum(self.cluster.metric(node, 'fila_rejections_total{reason="DISK_LOW"}') for node in self.cluster.ids)
+
+    def asked_for(self, words):
+        def find():
+            return re.search(rf"{words}: free about (\d+) MiB", " ".join(self.cluster.fila("status").split()))
+        return int(wait_until("status names the space", find)[1])
 
 
 class Limit(Space):
@@ -221,11 +232,152 @@ class SmallDisks(Space):
         wait_until("it catches up", lambda: c.metric(1, 'fila_queue_bytes{queue="pages"}') == 400 * len(PAGE))
         wait_until("the condition ends", lambda: "lacks" not in c.fila("status"))
 
-    def asked_for(self, words):
-        def find():
-            return re.search(rf"{words}: free about (\d+) MiB", " ".join(self.cluster.fila("status").split()))
-        return int(wait_until("status names the space", find)[1])
+
+class RealFileSystems(Space):
+    """One node on a sparse image. It is not root, unless a test says so."""
+
+    def start_on(self, kind: str, *options: str, gibibytes: int = 1, cluster: type = UnprivilegedCluster) -> Cluster:
+        """Returns when the node has 100 MB to purge, and its reserve."""
+        if HAS_OWN_MOUNTS not in os.environ:
+            self.skipTest("only root can mount an image")
+        mkfs = need(f"mkfs.{kind}")
+        output_of("sh", "-c", f"modprobe {kind}", check=False)
+        if kind not in pathlib.Path("/proc/filesystems").read_text().split():
+            self.skipTest(f"this kernel has no {kind}")
+        c = self.cluster = cluster((1,), ("--min_free_disk", "64MiB"))
+        self.addCleanup(c.close)
+        self.image, self.reserve = c.folder / "image", self.disk(1) / "store/RESERVE"
+        output_of("truncate", "--size", f"{gibibytes}G", self.image)
+        output_of(mkfs, "-q", *options, self.image)
+        self.disk(1).mkdir()
+        output_of("mount", "-o", "loop", self.image, self.disk(1))
+        self.addCleanup(output_of, "umount", "--lazy", self.disk(1))
+        os.chown(self.disk(1), NOBODY, NOBODY)
+        c.start_all().client.enqueue_many("pages", [PAGE] * 200)
+        c.client.enqueue_many("mail", [PAGE] * 10)
+        wait_until("it has its reserve", lambda: self.held() >= 80)
+        wait_until("its journal is short", lambda: len(list(self.disk(1).glob("journal/*.seg"))) <= 2)
+        return c
+
+    def held(self) -> int:
+        """The reserve's real size in MiB."""
+        with contextlib.suppress(FileNotFoundError):
+            return self.reserve.stat().st_blocks * 512 // MIB
+        return 0
+
+    def fill(self, *as_user: str) -> None:
+        """By default as root. Most of it stays a hole in the image."""
+        other = self.disk(1) / "other"
+        output_of(*as_user, "fallocate", "--length", f"{self.free(1) - 16}M", other)
+        for _ in range(3):  # a sync can bring space back
+            if not as_user:
+                self.take_share_of_root()
+            wrote = subprocess.run([*as_user, "dd", "if=/dev/zero", f"of={other}", "bs=64k", "oflag=append",
+                                    "conv=notrunc"], capture_output=True, text=True, check=False)
+            self.assertIn(os.strerror(errno.ENOSPC), wrote.stderr)
+            output_of("sync", "--file-system", other)
+        self.assertLess(self.free(1), 8)
+
+    def take_share_of_root(self) -> None:
+        disk = os.statvfs(self.disk(1))
+        if (rest := disk.f_bfree * disk.f_frsize // MIB - 32) > 0:
+            output_of("fallocate", "--offset", (self.disk(1) / "other").stat().st_size, "--length", f"{rest}M",
+                      self.disk(1) / "other", check=False)
+
+    def starts_and_purges(self) -> None:
+        c = self.cluster.start_all()
+        c.fila("queue", "purge", "pages")
+        wait_until("space returns", lambda: c.check_running() or self.stored() < 20)
+        self.assertEqual(self.count("mail"), 10)
+
+    def stored(self) -> int:
+        sizes = output_of("find", self.disk(1) / "store", "-ignore_readdir_race", "-name", "*.sst", "-printf", "%s ")
+        return sum(map(int, sizes.split())) // MIB
+
+    def refusal(self) -> str:
+        self.cluster.start(1)
+        self.assertEqual(self.cluster.processes[1].wait(PATIENCE_SECONDS), 1)
+        return self.cluster.log(1).splitlines()[-1]
+
+    def survives(self, kind: str, *options: str) -> None:
+        self.start_on(kind, *options).kill(1)
+        self.fill()
+        self.starts_and_purges()
+        self.assertNotIn("disk_reserve_at_risk", self.cluster.log(1))
+
+    def test_xfs(self) -> None:
+        self.survives("xfs")
+
+    def test_btrfs(self) -> None:
+        self.survives("btrfs")
+
+    def test_ext4_without_a_share_for_root(self) -> None:
+        self.survives("ext4", "-m", "0")
+
+    def test_ext4_with_a_share_that_the_reserve_exceeds(self) -> None:
+        self.survives("ext4", "-m", "1")
+
+    def test_ext4_that_an_ordinary_user_has_filled(self) -> None:
+        self.start_on("ext4", gibibytes=4).stop(1)
+        self.fill(*as_nobody())
+        self.starts_and_purges()
+
+    def test_ext4_with_a_node_that_is_root(self) -> None:
+        self.start_on("ext4", gibibytes=4, cluster=Cluster).stop(1)
+        self.fill()
+        self.starts_and_purges()
+
+    def test_ext4_that_root_has_filled_keeps_the_reserve_and_says_how_much_to_free(self) -> None:
+        c = self.start_on("ext4", gibibytes=4)
+        self.assertEqual(len(re.findall("WARNING disk_reserve_at_risk .*tune2fs -m 0", c.log(1))), 1)
+        c.stop(1)
+        self.fill()
+        for _ in range(3):
+            asked = int(re.findall(r"blocks for root.* free (\d+) MiB", self.refusal())[0])
+        self.assertEqual(self.held(), 79)
+        self.assertIn(asked, range(205, 220))
+        os.truncate(self.disk(1) / "other", (self.disk(1) / "other").stat().st_size - asked * MIB)
+        self.starts_and_purges()
+
+    def test_ext4_that_root_has_filled_works_after_tune2fs(self) -> None:
+        self.start_on("ext4", gibibytes=4).stop(1)
+        self.fill()
+        self.assertIn("tune2fs -m 0", self.refusal())
+        output_of("umount", self.disk(1))
+        output_of("tune2fs", "-m", "0", self.image)
+        output_of("mount", "-o", "loop", self.image, self.disk(1))
+        self.starts_and_purges()
+
+    def test_ext4_that_root_fills_under_a_running_node_shows_in_the_status(self) -> None:
+        c = self.start_on("ext4", gibibytes=4)
+        self.fill()
+        c.fila("queue", "purge", "pages")
+        asked = self.asked_for("node 1 lacks disk space to write its store and give space back")
+        self.assertGreater(asked, 204)
+        os.truncate(self.disk(1) / "other", (self.disk(1) / "other").stat().st_size - asked * MIB)
+        wait_until("space returns", lambda: c.check_running() or self.stored() < 20)
+
+    def test_a_file_system_without_fallocate_gets_a_reserve_too(self) -> None:
+        self.start_on("ext3")
+        self.assertEqual(self.reserve.stat().st_size, 80 * MIB)
+
+    def test_a_sparse_reserve_does_not_count_as_free_and_is_filled(self) -> None:
+        c = self.start_on("xfs")
+        c.stop(1)
+        output_of("fallocate", "--punch-hole", "--length", "80M", self.reserve)
+        output_of("fallocate", "--length", f"{self.free(1) - 48}M", self.disk(1) / "other")
+        c.start_all()
+        wait_until("the disk is low", lambda: "disk low" in c.fila("status"))
+        (self.disk(1) / "other").unlink()
+        wait_until("the reserve is whole", lambda: self.held() >= 80)
+
+
+def enter_own_mounts() -> None:
+    """Starts this program again, if it may, so that no mount outlives it."""
+    if HAS_OWN_MOUNTS not in os.environ and os.geteuid() == 0 and output_of("unshare", "--mount", "echo", check=False):
+        os.execvpe("unshare", ["unshare", "--mount", sys.executable, *sys.argv], os.environ | {HAS_OWN_MOUNTS: "yes"})
 
 
 if __name__ == "__main__":
+    enter_own_mounts()
     main(jobs=2)
