@@ -103,6 +103,7 @@ parse() {
   ((base_port >= 1 && base_port + nodes - 1 <= 65535)) || wrong "--base-port $base_port leaves no ports for $nodes nodes"
   [[ $stop == no || $detach == no ]] || wrong "--stop and --detach exclude each other"
   [[ ! -e $data_dir || -d $data_dir ]] || wrong "--data-dir $data_dir is no directory"
+  [[ ! -d $data_dir || -x $data_dir ]] || wrong "--data-dir $data_dir belongs to another user; try sudo"
 }
 
 # True if process $1 has the file $2 open. This finds a node whose folder was moved while it ran.
@@ -127,6 +128,7 @@ running_pid() {
 # Ends with an error if node $1 runs, but as another user: then nothing here may be changed.
 refuse_strangers() {
   local pid
+  [[ ! -e $data_dir/$1.pid || -r $data_dir/$1.pid ]] || wrong "node $1 belongs to another user; try sudo"
   pid=$(cat "$data_dir/$1.pid" 2>/dev/null) || return 0
   [[ $(cat "/proc/$pid/comm" 2>/dev/null) == filad ]] || return 0
   readlink "/proc/$pid/exe" >/dev/null 2>&1 && return 0
@@ -289,10 +291,26 @@ restart_node() {
   echo "restarted node $1 with the new list of peers"
 }
 
+# Closes what an older version left open to other users, also of nodes that no longer start. A folder that holds other
+# things too keeps its own mode.
+make_data_private() {
+  local path name shared=no
+  while IFS= read -rd '' path; do
+    name=${path##*/}
+    if [[ $name =~ ^([1-9]\.(log|pid)|nodes)$ && -f $path || $name == [1-9] && -e $path/LOCK ]]; then
+      [[ -L $path || ! -O $path ]] || chmod go= "$path" 2>/dev/null
+    else
+      shared=yes
+    fi
+  done < <(find "$data_dir" -mindepth 1 -maxdepth 1 -print0)
+  [[ $shared == yes || ! -O $data_dir ]] || chmod go= "$data_dir" 2>/dev/null
+}
+
 # Starts what is down, and restarts what has an old list. What is in the way is found before anything is started.
 start_nodes() {
   local id pid down=() outdated=()
   { mkdir -p "$data_dir" && [[ -w $data_dir ]]; } || wrong "can't write to --data-dir $data_dir"
+  make_data_private
   for ((id = 1; id <= nodes; id++)); do
     if pid=$(running_pid "$id"); then
       if has_old_list "$id" "$pid"; then outdated+=("$id"); else check_alike "$id" "$pid"; fi
@@ -450,6 +468,7 @@ elif [[ $stop == yes ]]; then
   exit 0
 fi
 build
+umask 077  # for data and logs, but not for what was built
 [[ $sandbox == no ]] || run_sandbox
 started=() sleeper="" leader=""
 [[ $detach == yes ]] || trap leave INT TERM HUP

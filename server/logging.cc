@@ -1,5 +1,8 @@
 #include "server/logging.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <iomanip>
 #include <ostream>
 #include <string_view>
@@ -28,9 +31,19 @@ void LogLibraryError(Library library, std::string_view message) {
   }
 }
 
+// The log names tasks, groups and callers, and the shell creates the file of `2>` so that everybody can read it. A file
+// that was shared with another group, such as that of a log shipper, stays as it is.
+void MakeLogFilePrivate() {
+  struct stat file = {};
+  if (fstat(STDERR_FILENO, &file) != 0 || !S_ISREG(file.st_mode)) return;
+  const bool shared_on_purpose = (file.st_mode & S_IRWXO) == 0 && file.st_gid != getegid();
+  if (!shared_on_purpose) fchmod(STDERR_FILENO, file.st_mode & S_IRWXU);
+}
+
 }  // namespace
 
 void StartLogging(const char* program) {
+  MakeLogFilePrivate();
   FLAGS_logtostderr = true;
   FLAGS_log_utc_time = true;
 #if __has_include(<glog/flags.h>)  // glog 0.7

@@ -2,6 +2,7 @@
 // again.
 #include <pthread.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <csignal>
@@ -469,6 +470,7 @@ int Run(const NodeConfig& config) {
 }  // namespace fila
 
 int main(int argc, char** argv) {
+  umask(S_IRWXG | S_IRWXO);  // RocksDB has no setting for the modes of its files
   fila::FallBackOnBundledZones();
   fila::NodeConfig config;
   if (const std::optional<int> exit_code = fila::ReadFlags(argc, argv, &config); exit_code.has_value()) {

@@ -42,7 +42,7 @@ File::~File() {
 }
 
 absl::StatusOr<File> File::Open(const std::string& path, int flags) {
-  const int fd = open(path.c_str(), flags | O_CLOEXEC, 0640);
+  const int fd = open(path.c_str(), flags | O_CLOEXEC, 0600);
   if (fd < 0) return ErrnoStatus("open", path);
   return File(fd, path);
 }

@@ -91,7 +91,8 @@ absl::StatusOr<std::unique_ptr<store::SnapshotFile>> MigrateBackup(std::unique_p
   if (steps->empty()) return backup;
   LOG(INFO) << "migration_started of=backup store_format=" << backup->header().format();
   const std::string work = WorkFolder(data_dir);
-  absl::Status done = Unpack(*backup, work + "/unpacked");
+  absl::Status done = MakeFolder(work);
+  if (done.ok()) done = Unpack(*backup, work + "/unpacked");
   if (done.ok()) done = MigrateStore(work + "/unpacked", work + "/migrated", *steps);
   if (done.ok()) done = RemoveFolder(work + "/unpacked");
   if (done.ok()) done = Pack(work + "/migrated", backup->header(), work + "/backup");

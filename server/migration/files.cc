@@ -20,7 +20,9 @@ bool Exists(const std::string& path) {
 absl::Status MakeFolder(const std::string& path) {
   std::error_code error;
   fs::create_directories(path, error);
-  return error ? absl::ErrnoToStatus(error.value(), absl::StrCat("create ", path)) : absl::OkStatus();
+  if (error) return absl::ErrnoToStatus(error.value(), absl::StrCat("create ", path));
+  fs::permissions(path, fs::perms::owner_all, error);  // a default ACL of the data directory overrides the umask
+  return absl::OkStatus();
 }
 
 absl::Status RemoveFolder(const std::string& path) {

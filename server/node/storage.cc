@@ -8,11 +8,14 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/uuid.h"
 #include "common/cluster/save_first.h"
+#include "common/text/quoted.h"
 #include "server/common/log.h"
+#include "server/journal/private_data.h"
 #include "server/migration/directory.h"
 #include "server/replica/address_book.h"
 #include "server/replica/damaged_state.h"
 #include "server/store/lost_store.h"
+#include "server/store/reserve.h"
 
 namespace fila::node {
 namespace {
@@ -236,9 +239,16 @@ absl::StatusOr<Storage> OpenStorage(const StorageOptions& options) {
   storage.directory = std::make_unique<journal::DataDirectory>(*std::move(directory));
   const absl::StatusOr<States> states = PeekStates(storage.directory->store_path());
   if (!states.ok()) return states.status();
-  if (absl::Status status = OpenJournal(options, *states, &storage); !status.ok()) return status;
+  // On btrfs, the journal needs free space even to overwrite its files.
+  const absl::Status room = store::MakeRoomToOpen(states->path);
+  if (absl::Status status = OpenJournal(options, *states, &storage); !status.ok()) {
+    return absl::IsResourceExhausted(status) && !room.ok() ? room : status;
+  }
   if (absl::Status status = OpenStore(*states, options, &storage); !status.ok()) return status;
   if (absl::Status status = ReadConfigs(storage.recovered.applied, &storage); !status.ok()) return status;
+  if (const absl::Status closed = journal::MakeDataPrivate(options.data_dir); !closed.ok()) {
+    LOG(WARNING) << "data_not_private reason=" << Quoted(closed.message());
+  }
   return storage;
 }
 

@@ -35,7 +35,7 @@ struct Storage {
 
 // Every error is one line that says what is wrong and where. Logs `journal_entry_faulty index=… epoch=…` for every
 // entry that must come from a peer; a sole voter gets DATA_LOSS instead. If the store can't be opened, any
-// other node gets one that reports its damage.
+// other node gets one that reports its damage. Closes the data to other users, or logs `data_not_private`.
 absl::StatusOr<Storage> OpenStorage(const StorageOptions& options);
 
 // The checks of OpenStorage that need no disk.

@@ -208,6 +208,8 @@ absl::StatusOr<std::unique_ptr<StateWriter>> StateWriter::Create(const std::stri
   if (!std::filesystem::create_directory(directory, error)) {
     return absl::InternalError(absl::StrCat("create ", directory, ": ", error ? error.message() : "it already exists"));
   }
+  // A default ACL of the data directory overrides the umask.
+  std::filesystem::permissions(directory, std::filesystem::perms::owner_all, error);
   return std::make_unique<RocksStateWriter>(directory);
 }
 
