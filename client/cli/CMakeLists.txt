@@ -3,7 +3,7 @@ fila_layer(NAME fila_cli
     app.cc
     base/arguments.cc base/command.cc base/completion.cc base/interruptible_input.cc base/json.cc base/options.cc
     base/output.cc base/progress.cc base/spellings.cc base/stop_signals.cc base/suggest.cc base/table.cc
-    base/unread_input.cc base/grpc_lifetime.cc
+    base/unread_input.cc base/grpc_lifetime.cc base/private_output.cc base/secrets.cc
     bench/bench.cc bench/bench_library.cc bench/bench_recorder.cc bench/bench_report.cc bench/bench_run.cc
     bench/bench_schedule.cc bench/bench_stubs.cc
     cluster/can_stop.cc cluster/catch_up.cc cluster/cluster.cc cluster/events.cc cluster/health.cc cluster/inspect.cc cluster/members.cc

@@ -39,7 +39,9 @@ class CommandLine {
          "use TLS, and trust the authorities in this PEM file; or set FILA_CLIENT_TLS_CA");
     file("--tls-cert", security_.tls_cert, "client certificate, a PEM file; or set FILA_CLIENT_TLS_CERT");
     file("--tls-key", security_.tls_key, "its key, a PEM file; or set FILA_CLIENT_TLS_KEY");
-    file("--token-file", security_.token_file, "file with the token to send; or set FILA_CLIENT_TOKEN_FILE");
+    file("--token-file", security_.token_file,
+         "file with the token to send; or set FILA_CLIENT_TOKEN_FILE. FILA_CLIENT_ALLOW_INSECURE_TOKEN=true lets fila "
+         "send it without TLS beyond loopback, as within a service mesh");
     fila.Duration("--timeout", common_.timeout, "time limit for one request, including retries", absl::Milliseconds(1),
                   absl::Hours(24));
     app_.footer(kCommandFooter);  // subcommands copy it when they are added

@@ -6,12 +6,15 @@
 
 #include <cstdlib>
 #include <iostream>
+#include <string>
+#include <vector>
 
 #include "absl/synchronization/mutex.h"
 #include "client/cli/base/command.h"
 #include "client/cli/base/grpc_lifetime.h"
 #include "client/cli/base/interruptible_input.h"
 #include "client/cli/base/output.h"
+#include "client/cli/base/secrets.h"
 #include "common/base/library_log.h"
 #include "common/time/bundled_zones.h"
 
@@ -35,6 +38,9 @@ bool HasData(int stream) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  const std::vector<std::string> words = fila::cli::TakeArguments({argv, argv + argc});
+  std::vector<const char*> arguments;
+  for (const std::string& word : words) arguments.push_back(word.c_str());
   OccupyClosedStreams();
   fila::FallBackOnBundledZones();
   std::ios::sync_with_stdio(false);
@@ -53,7 +59,7 @@ int main(int argc, char** argv) {
                              .in_has_data = HasData(STDIN_FILENO),
                              .err_is_terminal = isatty(STDERR_FILENO) == 1,
                              .out_is_terminal = isatty(STDOUT_FILENO) == 1};
-  const int code = fila::cli::Run(argc, argv, console);
+  const int code = fila::cli::Run(argc, arguments.data(), console);
   if (fila::cli::EndGrpc()) return code;
   std::cout.flush();
   err.flush();

@@ -4,11 +4,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <fstream>
 #include <sstream>
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "client/cli/base/secrets.h"
 
 namespace fila::cli {
 namespace {
@@ -20,11 +22,17 @@ std::string ProcessFile(pid_t process, const char* name) {
   return (std::ostringstream() << std::ifstream(absl::StrCat("/proc/", process, "/", name)).rdbuf()).str();
 }
 
+// A wrapper's command line ends with ours, but still has the secrets that ours hides.
+bool Wraps(const std::string& wrapper, const std::string& command) {
+  const auto alike = [](char ours, char theirs) { return ours == theirs || ours == kHiddenByte; };
+  return wrapper.size() >= command.size() && std::equal(command.rbegin(), command.rend(), wrapper.rbegin(), alike);
+}
+
 // The process that has started this command, past wrappers such as `timeout`.
 pid_t CallingProcess() {
   const std::string command = ProcessFile(getpid(), "cmdline");
   pid_t caller = getppid();
-  for (int i = 0; i < kWrappersMax && ProcessFile(caller, "cmdline").ends_with(command); ++i) {
+  for (int i = 0; i < kWrappersMax && Wraps(ProcessFile(caller, "cmdline"), command); ++i) {
     const std::string status = ProcessFile(caller, "status"), label = "\nPPid:";
     const size_t at = status.find(label);
     if (at == std::string::npos) break;

@@ -5,6 +5,7 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
+#include "client/cli/base/private_output.h"
 #include "client/cli/cluster/node_disk.h"
 #include "common/cluster/ids.h"
 #include "fila/storage/v1/command.pb.h"
@@ -107,6 +108,7 @@ absl::Status PrintState(journal::Journal& journal, const RecoveredLog& log, stor
 }
 
 int RunInspect(const Common&, const InspectSettings& settings, Console& console) {
+  MakeOutputPrivate(console);
   const absl::StatusOr<NodeDisk> disk = NodeDisk::Open(settings.data_dir);
   if (!disk.ok()) return WrongDirectory(console, disk.status());
   absl::Status printed;

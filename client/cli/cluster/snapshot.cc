@@ -8,6 +8,7 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
+#include "client/cli/base/private_output.h"
 #include "client/cli/cluster/node_disk.h"
 #include "client/cli/cluster/older_backup.h"
 #include "client/cli/cluster/saved_file.h"
@@ -139,6 +140,7 @@ int RunSnapshot(const Common& common, const SnapshotSettings& settings, Console&
     console.err << "fila: cluster snapshot: stdout is a terminal; name a file, or use a pipe" << std::endl;
     return kExitWrongUse;
   }
+  if (to_stdout) MakeOutputPrivate(console);
   IgnoreSigpipe();
   SavedFile file(settings.file);
   if (!file.opened().ok()) return Fail(console, "cluster snapshot", file.opened());

@@ -15,6 +15,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "client/cli/base/secrets.h"
 #include "client/cli/exec/command_files.h"
 #include "client/cli/exec/command_guard.h"
 #include "common/text/cut_text.h"
@@ -233,7 +234,9 @@ std::vector<char*> EnvironmentWith(std::vector<std::string>& added) {
     const std::string_view name = entry.substr(0, entry.find('=') + 1);
     const bool replaced = std::ranges::any_of(added, [name](const std::string& own) { return own.starts_with(name); });
     const bool of_task = name.starts_with(kHeaderPrefix) || name == "TRACEPARENT=" || name == "TRACESTATE=";
-    if (!replaced && !of_task) environment.push_back(*one);
+    const std::string_view variable = entry.substr(0, entry.find('='));
+    const bool secret = variable == kDatabaseVariable || variable == kPostUrlVariable;
+    if (!replaced && !of_task && !secret) environment.push_back(*one);
   }
   environment.push_back(nullptr);
   return environment;

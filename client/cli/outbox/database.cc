@@ -74,9 +74,9 @@ absl::Status Database::Check() const {
   }
   if (IsWellFormed(target_)) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      "--database must be like postgres://user:password@host/name or 'host=db dbname=shop', with only libpq's "
-      "parameters, so without an ORM's ?schema= or ?pgbouncer=; in a URL's user and password, write %40 for @, "
-      "%2F for / and %25 for %");
+      "--database or FILA_OUTBOX_DATABASE must be like postgres://user:password@host/name or 'host=db dbname=shop', "
+      "with only libpq's parameters, so without an ORM's ?schema= or ?pgbouncer=; in a URL's user and password, write "
+      "%40 for @, %2F for / and %25 for %");
 }
 
 absl::Status Database::Connect() {

@@ -6,6 +6,7 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
+#include "client/cli/base/secrets.h"
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/base/table.h"
 #include "client/cli/outbox/outbox_table.h"
@@ -17,7 +18,7 @@ namespace fila::cli {
 namespace {
 
 struct OutboxSettings {
-  std::string database;
+  std::string database = EnvironmentVariable(kDatabaseVariable);
   absl::Duration poll_interval = absl::Milliseconds(25);
   uint64_t limit = 20;
 };
@@ -111,7 +112,8 @@ void DeclareOutbox(Command fila) {
   for (const Command& command : {run, status}) {
     command
         .Text("--database,database", to.database,
-              "a URL such as postgres://user@host/name, or key=value pairs; or set PGHOST, PGDATABASE and so on")
+              "a URL such as postgres://user@host/name, or key=value pairs; or set FILA_OUTBOX_DATABASE, which keeps a "
+              "password off the command line, or PGHOST, PGDATABASE and so on")
         .Type("URL");
   }
   run.Duration("--poll-interval", to.poll_interval, "how often to look for new rows", absl::Milliseconds(1),

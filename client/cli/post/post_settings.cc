@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/cli/base/secrets.h"
 #include "common/text/path_setting.h"
 #include "common/text/text_file.h"
 
@@ -13,7 +14,7 @@ namespace fila::cli {
 namespace {
 
 constexpr char kSecretVariable[] = "FILA_WEBHOOK_SECRET";
-constexpr char kProxyOfEnvironment[] = "env";
+constexpr char kOfEnvironment[] = "env";  // in place of a URL
 constexpr size_t kPostFileBytesMax = 1 << 20;
 
 // Like Store, but the problem does not quote the text.
@@ -63,7 +64,8 @@ Option DeclarePost(Command work, PostSettings& to) {
   const Option post =
       work.Value("--post",
                  "send each task's payload to this URL; 2xx acknowledges the task, 422 rejects it for good, 429 or 503 "
-                 "with Retry-After snoozes it, any other answer returns it for a retry",
+                 "with Retry-After snoozes it, any other answer returns it for a retry; env: take the URL from "
+                 "FILA_POST_URL, which keeps a password off the command line",
                  KeepText(to.url));
   const auto file = [&](const char* name, const char* help, Take take) {
     work.Value(name, help, std::move(take)).Type("FILE").Needs(post);
@@ -104,12 +106,17 @@ Option DeclarePost(Command work, PostSettings& to) {
 }
 
 absl::StatusOr<HttpOptions> HttpOptionsOf(const PostSettings& settings) {
-  const absl::StatusOr<HttpUrl> url = ReadEndpointUrl(*settings.url);
-  if (!url.ok()) return OfOption("--post", url.status());
+  const bool of_environment = settings.url == kOfEnvironment;
+  const std::string text = of_environment ? EnvironmentVariable(kPostUrlVariable) : *settings.url;
+  if (of_environment && text.empty()) {
+    return absl::InvalidArgumentError(absl::StrCat("--post: env needs the URL in ", kPostUrlVariable));
+  }
+  const absl::StatusOr<HttpUrl> url = ReadEndpointUrl(text);
+  if (!url.ok()) return OfOption(of_environment ? kPostUrlVariable : "--post", url.status());
   HttpOptions http{.url = *url};
   const auto asks_to_close = [](const auto& field) { return field.first == "connection"; };  // it has no other value
   http.keep_alive = std::ranges::none_of(settings.webhook.fields, asks_to_close);
-  if (settings.proxy == kProxyOfEnvironment) {
+  if (settings.proxy == kOfEnvironment) {
     http.proxy.reset();
   } else if (settings.proxy) {
     const absl::StatusOr<HttpUrl> proxy = ReadProxyUrl(*settings.proxy);

@@ -7,6 +7,7 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
+#include "client/cli/base/private_output.h"
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/queues/task_result.h"
 #include "common/proto/proto_time.h"
@@ -32,6 +33,7 @@ absl::StatusOr<v1::WaitTaskResponse> AwaitEnd(const Common& common, v1::WaitTask
 }  // namespace
 
 int AwaitResult(const Common& common, const std::string& queue, const std::string& task_id, Console& console) {
+  MakeOutputPrivate(console);
   const std::string id = Escape(task_id);
   StopSignals signals;
   signals.OnStop([&] {

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
+#include "client/cli/base/private_output.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/notes.h"
@@ -96,6 +97,7 @@ absl::Status RedriveFound(client::Client& client, const DlqSettings& settings, v
 }
 
 int RunDlqList(const Common& common, const DlqSettings& settings, Console& console) {
+  MakeOutputPrivate(console);
   client::Client client(OptionsOf(common));
   std::vector<std::vector<std::string>> rows = {{"task", "age", "attempts", "last worker", "last attempt", "payload"}};
   v1::ListTasksRequest request;

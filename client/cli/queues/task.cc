@@ -14,6 +14,7 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
+#include "client/cli/base/private_output.h"
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/await_result.h"
@@ -120,6 +121,7 @@ int FailForTask(const TaskSettings& settings, Console& console, const std::strin
 }
 
 int RunTaskFind(const Common& common, const TaskSettings& settings, Console& console) {
+  MakeOutputPrivate(console);
   client::Client client(OptionsOf(common));
   v1::FindTaskRequest request;
   request.set_task_id(settings.task_id);
@@ -144,6 +146,7 @@ int RunTaskFind(const Common& common, const TaskSettings& settings, Console& con
 }
 
 int RunTaskGet(const Common& common, const TaskSettings& settings, Console& console) {
+  MakeOutputPrivate(console);
   client::Client client(OptionsOf(common));
   v1::GetTaskRequest request;
   request.set_queue(settings.queue);
@@ -176,6 +179,7 @@ std::string StatusText(const v1::GetTaskStatusResponse& status, const Console& c
 }
 
 int RunTaskStatus(const Common& common, const TaskSettings& settings, Console& console) {
+  MakeOutputPrivate(console);
   client::Client client(OptionsOf(common));
   v1::GetTaskStatusRequest request;
   request.set_queue(settings.queue);

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
+#include "client/cli/base/private_output.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/notes.h"
@@ -171,6 +172,7 @@ absl::StatusOr<bool> ListQueue(client::Client& client, const std::string& queue,
 }
 
 int RunTaskList(const Common& common, const TasksSettings& settings, Console& console) {
+  MakeOutputPrivate(console);
   client::Client client(OptionsOf(common));
   std::vector<std::vector<std::string>> rows = {{"task", "state", "age", "attempts", "worker"}};
   if (settings.with_payload) rows.front().push_back("payload");

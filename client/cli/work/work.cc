@@ -13,6 +13,7 @@
 #include "absl/strings/str_split.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
+#include "client/cli/base/private_output.h"
 #include "client/cli/base/progress.h"
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/base/table.h"
@@ -225,6 +226,7 @@ class TaskHandler {
   void OnUnprinted(std::string_view text) {
     worker_.load()->Stop();
     const std::lock_guard lock(stderr_mutex_);
+    MakeErrorsPrivate(console_);
     progress_.Write(text);
   }
 
@@ -404,6 +406,7 @@ client::WorkerOptions WorkerOptionsOf(const WorkSettings& settings) {
 }
 
 int RunWork(const Common& common, const WorkSettings& settings, Console& console) {
+  MakeOutputPrivate(console);
   IgnoreSigpipe();
   std::atomic<bool> stopped{false};
   StopSignals signals;
