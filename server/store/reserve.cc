@@ -93,9 +93,11 @@ void AwaitAvailable(const std::string& directory, uint64_t bytes) {
   for (int polls = 0; polls < kFreedPollsMax && AvailableBytes(directory) < bytes; ++polls) absl::SleepFor(kFreedPoll);
 }
 
+std::string DataDirectoryOf(const std::string& directory) { return std::filesystem::path(directory).parent_path(); }
+
 bool HasRoomToOpen(const std::string& directory) {
   std::error_code error;
-  const std::filesystem::space_info space = std::filesystem::space(directory, error);
+  const std::filesystem::space_info space = std::filesystem::space(DataDirectoryOf(directory), error);
   return error || space.available >= kOpenSpaceMin || CanAllocateOnExt4(directory, kOpenSpaceMin);
 }
 
@@ -139,8 +141,9 @@ bool SpendReserve(const std::string& directory) {
 
 absl::Status MakeRoomToOpen(const std::string& directory) {
   if (HasRoomToOpen(directory) || (SpendReserve(directory) && HasRoomToOpen(directory))) return absl::OkStatus();
-  const std::string lack = absl::StrCat("the disk of ", directory, " has only ", AvailableBytes(directory),
-                                        " free bytes, and a start needs ", kOpenSpaceMin);
+  const std::string lack =
+      absl::StrCat("the disk of ", directory, " has only ", AvailableBytes(DataDirectoryOf(directory)),
+                   " free bytes, and a start needs ", kOpenSpaceMin);
   const uint64_t owed = OwedToRoot(directory);
   if (owed == 0) return absl::ResourceExhaustedError(lack + ": free some space");
   const uint64_t missing_mebibytes = ((owed + kOpenSpaceMin) >> 20U) + 1;
