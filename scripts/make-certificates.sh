@@ -1,15 +1,29 @@
 #!/usr/bin/env bash
-# Creates an authority and certificates, to try TLS or for a small cluster. `--help` lists the commands, and
-# docs/operate/security.md shows how to use the files.
+# Creates an authority, certificates, tokens and settings for a cluster. `--help` lists the commands, and
+# docs/operate/production.md shows how to use the files.
 set -euo pipefail
 
 usage() {
   cat <<'HELP'
-usage: scripts/make-certificates.sh ca DIR
-       scripts/make-certificates.sh node DIR ID HOST[,HOST…]
-       scripts/make-certificates.sh client DIR NAME
-       scripts/make-certificates.sh revoke DIR (NAME | FILE)
+usage: make-certificates.sh cluster DIR HOST… [--also HOST[,HOST…]]
+       make-certificates.sh pack DIR ID
+       make-certificates.sh token DIR NAME PERMISSION[=QUEUE,…]…
+       make-certificates.sh ca DIR
+       make-certificates.sh node DIR ID HOST[,HOST…]
+       make-certificates.sh client DIR NAME
+       make-certificates.sh revoke DIR (NAME | FILE)
 
+cluster creates all that a new cluster needs. Give one name or IP address for each node; the first is node 1. --also adds
+        names to every new certificate, such as a load balancer's. DIR then has:
+          ca.pem, ca.key              the authority. Every client needs ca.pem; nobody but you needs ca.key
+          node-ID.pem, .key, .toml    each node's certificate, key and settings
+          auth.toml                   the callers and their permissions
+          app.token, ops.token        tokens for an application and for an operator
+        To add nodes, repeat the command with their hosts at the end. It creates only what is missing, and updates `peers`
+pack    prints a tar archive of the files that one node needs; unpack it there with `sudo tar -xC /etc/fila`
+token   creates DIR/NAME.token, and adds that caller to DIR/auth.toml, which you then copy to the nodes. The permissions
+        are enqueue, dequeue, status, admin, broadcast, listen, revoke and monitor. Each covers all queues, unless you
+        list some: enqueue=invoices,mail-*
 ca      creates an authority: DIR/ca.pem, which everybody may have, and DIR/ca.key, which only you may have
 node    creates DIR/node-ID.pem and .key for one node, valid for the names or addresses HOST and the URI
         spiffe://fila/node/ID. Use them for --tls_cert, --tls_key and --peer_tls_*
@@ -19,7 +33,7 @@ revoke  revokes the current certificate NAME, which is node-ID or client-NAME, o
         that you moved away: copy the new DIR/ca.pem to the nodes, and they reject it within seconds
 
 Certificates are valid for 365 days (set FILA_CERTIFICATE_DAYS to change this), the authority for ten years. The script
-overwrites nothing: to renew a certificate, move the old files away first.
+overwrites no key, certificate or token: to renew one, move the old files away first.
 HELP
 }
 
@@ -33,7 +47,8 @@ fail() {
 command -v openssl >/dev/null || fail "the program openssl is needed (Debian: apt-get install openssl)"
 
 readonly command=$1 dir=$2
-readonly days=${FILA_CERTIFICATE_DAYS:-365} ca_days=3650
+readonly days=${FILA_CERTIFICATE_DAYS:-365} ca_days=3650 nodes_max=10
+[[ -n $dir && $dir != -* ]] || fail "$command takes a directory first (see --help)"
 [[ $days =~ ^[1-9][0-9]*$ ]] || fail "FILA_CERTIFICATE_DAYS is \"$days\": give a number of days"
 export MSYS2_ARG_CONV_EXCL=/CN=  # or Git Bash would take a subject for a path
 umask 077
@@ -44,7 +59,7 @@ trap 'rm -rf "$scratch"' EXIT
 run() { "$@" >"$scratch/said" 2>&1 || { cat "$scratch/said" >&2; fail "$1 $2 failed" 1; }; }
 
 need_ca() {
-  [[ -r $dir/ca.pem && -r $dir/ca.key ]] || fail "$dir has no authority yet: scripts/make-certificates.sh ca $dir"
+  [[ -r $dir/ca.pem && -r $dir/ca.key ]] || fail "$dir has no authority yet: $0 ca $dir"
 }
 
 # issue NAME COMMON_NAME SUBJECT_ALT_NAMES
@@ -64,35 +79,247 @@ issue() {
   echo "made $dir/$name.pem and $dir/$name.key"
 }
 
+make_ca() {
+  mkdir -p "$dir"
+  [[ ! -e $dir/ca.pem && ! -e $dir/ca.key ]] || fail "$dir has an authority already"
+  run openssl req -x509 -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days "$ca_days" -sha256 \
+    -subj "/CN=Fila $(openssl rand -hex 4)" -addext "basicConstraints=critical,CA:TRUE" \
+    -addext "keyUsage=critical,keyCertSign,cRLSign" -keyout "$scratch/key" -out "$scratch/certificate"
+  mv "$scratch/key" "$dir/ca.key"
+  mv "$scratch/certificate" "$dir/ca.pem"
+  chmod 644 "$dir/ca.pem"
+  echo "made $dir/ca.pem and $dir/ca.key"
+}
+
+# alt_name HOST: prints the entry that names this host in a certificate.
+alt_name() {
+  if [[ $1 =~ ^[0-9.]+$ || $1 == *:* ]]; then
+    echo "IP:$1"
+  elif [[ $1 =~ ^[A-Za-z0-9*]([A-Za-z0-9.-]*[A-Za-z0-9])?$ ]]; then
+    echo "DNS:$1"
+  else
+    fail "\"$1\" is no name or address of a host"
+  fi
+}
+
+# make_node ID HOST[,HOST…]
+make_node() {
+  local names="URI:spiffe://fila/node/$1" hosts host
+  IFS=, read -ra hosts <<<"$2"
+  for host in "${hosts[@]}"; do names+=",$(alt_name "$host")"; done
+  issue "node-$1" "Fila node $1" "$names"
+}
+
+# Reads openssl's description of a certificate or request, and prints its names, one a line.
+names_in() { sed -n '/Subject Alternative Name/{n;p;}' | tr , '\n' | tr '[:upper:]' '[:lower:]' | sed 's/^ *//'; }
+
+# spelling_of HOST: prints the host as names_in would, so that two ways to write an address compare equal. Fails on a bad host.
+spelling_of() {
+  local byte='(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])' label='[A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?' form
+  case $1 in
+    *:*:*) form='^[0-9A-Fa-f:.]+$' ;;
+    *[!0-9.]*) form="^(\\*\\.)?$label(\\.$label)*\$" ;;
+    *) form="^$byte(\\.$byte){3}\$" ;;
+  esac
+  [[ $1 =~ $form ]] && openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$scratch/unused" \
+    -subj /CN=host -addext "subjectAltName=$(alt_name "$1")" -text -noout 2>/dev/null | names_in && return
+  fail "\"$1\" is not a host name or an IP address; give it without a port or brackets"
+}
+
+# caller_entry NAME PERMISSION…: prints the caller's part of the auth file, for the token in DIR/NAME.token.
+caller_entry() {
+  local hash
+  hash=$(tr -d '\n' <"$dir/$1.token" | openssl dgst -sha256 -r | cut -c 1-64)
+  printf '\n[[caller]]\nname = "%s"\ntokens = ["sha256:%s"]\n' "$1" "$hash"
+  shift
+  permission_lines "$@"
+}
+
+permission_lines() {
+  local queue='([a-z0-9]([a-z0-9._-]{0,78}[a-z0-9])?|([a-z0-9][a-z0-9._-]{0,78})?\*)' given name queues seen=' '
+  for given; do
+    name=${given%%=*} queues='*'
+    [[ $given != *=* ]] || queues=${given#*=}
+    [[ $seen != *" $name "* ]] || fail "the permission $name is given twice; list its queues with commas"
+    seen+="$name "
+    case $name in
+      monitor)
+        [[ $given == monitor ]] || fail "monitor covers the whole cluster, and takes no queues"
+        echo 'monitor = true'
+        ;;
+      enqueue | dequeue | status | admin | broadcast | listen | revoke)
+        [[ $queues =~ ^$queue(,$queue)*$ ]] || fail "\"$given\" needs names of queues, or prefixes that end in *"
+        echo "$name = [\"${queues//,/\", \"}\"]"
+        ;;
+      *) fail "there is no permission \"$name\" (see --help)" ;;
+    esac
+  done
+}
+
+make_token() {
+  openssl rand -hex 32 >"$scratch/token"
+  mv "$scratch/token" "$dir/$1.token"
+  echo "made $dir/$1.token"
+}
+
+# The auth file comes last and whole, so that a run that was interrupted can be repeated.
+make_first_callers() {
+  local name
+  for name in app ops; do [[ -s $dir/$name.token ]] || make_token $name; done
+  {
+    echo '# The callers of this cluster. Give all nodes the same file; they reload it when it changes.'
+    caller_entry app enqueue dequeue status
+    caller_entry ops enqueue dequeue admin
+  } >"$scratch/auth"
+  mv "$scratch/auth" "$dir/auth.toml"
+  echo "made $dir/auth.toml"
+}
+
+address_of() { if [[ $1 == *:* ]]; then echo "[$1]:50051"; else echo "$1:50051"; fi; }
+
+# settings_of ID HOST PEERS_LINE: a later node also gets what the operator has set for node 1.
+settings_of() {
+  local listen=$2
+  # A machine's own name often resolves to loopback there, so a node with a name listens on all addresses.
+  [[ $(alt_name "$2") == IP:* || $2 == localhost ]] || listen=::
+  cat <<TOML
+id = $1
+host = "$listen"
+$3
+tls_cert = "/etc/fila/node-$1.pem"
+tls_key = "/etc/fila/node-$1.key"
+peer_tls_cert = "/etc/fila/node-$1.pem"
+peer_tls_key = "/etc/fila/node-$1.key"
+TOML
+  if [[ -e $dir/node-1.toml ]]; then
+    sed -E '/^ *(id|host|peers|(http_)?advertise|(peer_)?tls_(cert|key)) *=/d' "$dir/node-1.toml"
+  else
+    printf '%s\n' 'peer_tls_ca = "/etc/fila/ca.pem"' 'auth_file = "/etc/fila/auth.toml"' 'data_dir = "/var/lib/fila"' \
+      'port = 50051' 'http_port = 8080'
+  fi
+}
+
+# write_settings ID HOST PEERS_LINE
+write_settings() {
+  local file=$dir/node-$1.toml verb=made
+  if [[ -e $file ]]; then
+    verb='updated peers in'
+    sed "s/^ *peers *=.*/$3/" "$file" >"$scratch/settings"
+    ! cmp -s "$scratch/settings" "$file" || return 0
+  else
+    settings_of "$@" >"$scratch/settings"
+  fi
+  mv "$scratch/settings" "$file"
+  echo "$verb $file"
+}
+
+# check_nodes HOST…: fails unless these hosts make a cluster, and fit what DIR has of one already.
+check_nodes() {
+  local id=0 host spelling seen=$'\n' node
+  (($# >= 1 && $# <= nodes_max)) || fail "cluster takes a directory and 1 to $nodes_max hosts, one for each node (see --help)"
+  for host; do
+    node=$dir/node-$((++id))
+    spelling=$(spelling_of "$host")
+    [[ ! $spelling =~ \*|^ip\ address:[0:.]+$ ]] || fail "nobody can connect to \"$host\": give the node's own name or address"
+    [[ $seen != *$'\n'$spelling$'\n'* ]] || fail "$host is given twice: each node needs a host of its own"
+    seen+=$spelling$'\n'
+    [[ ! -e $node.toml ]] || grep -q '^ *peers *=.*]' "$node.toml" || fail "$node.toml needs its \`peers\` on one line"
+    [[ -e $node.pem || -e $node.key ]] || continue
+    [[ -e $node.pem && -e $node.key ]] || fail "only one of $node.pem and .key is there: move it away to get a new pair"
+    # New tokens would give the new nodes other callers than the old ones have.
+    [[ -e $dir/auth.toml ]] || fail "$dir has certificates of nodes, but no auth.toml: copy theirs there, or choose a new directory"
+    openssl x509 -in "$node.pem" -noout -text | names_in | grep -xF "$spelling" >/dev/null ||
+      fail "$node.pem is not for $host: list the hosts in the order of their ids, or move that certificate and its key away"
+  done
+  [[ -e $dir/auth.toml ]] || (($# % 2)) || fail "a new cluster needs an odd number of nodes, such as 1, 3 or 5, not $#"
+}
+
+# Checks all input before it writes a file.
+make_cluster() {
+  local nodes=() also='' extra host id=0 peers=''
+  while (($#)); do
+    case $1 in
+      --also)
+        [[ -n ${2:-} ]] || fail "--also takes names or addresses, separated by commas"
+        IFS=, read -ra extra <<<"$2"
+        for host in "${extra[@]}"; do spelling_of "$host" >/dev/null; also+=,$host; done
+        shift
+        ;;
+      -*) fail "cluster has no option $1 (see --help)" ;;
+      *) nodes+=("$1") ;;
+    esac
+    shift
+  done
+  set -- ${nodes[@]+"${nodes[@]}"}  # the bash of macOS takes an empty array for unset
+  check_nodes "$@"
+  for host; do
+    id=$((id + 1))
+    peers+="${peers:+, }\"$(address_of "$host"):$id\""
+    [[ -e $dir/node-$id.pem || -r $dir/ca.key || ! -e $dir/ca.pem ]] || fail "node $id needs a certificate: put ca.key back into $dir"
+    # A second authority would issue certificates that the other nodes reject.
+    [[ ! -e $dir/node-$id.pem || -e $dir/ca.pem ]] || fail "$dir has node-$id.pem, but no ca.pem: put the authority back"
+  done
+  [[ -e $dir/ca.pem ]] || make_ca
+  [[ -e $dir/auth.toml ]] || make_first_callers
+  id=0
+  for host; do
+    id=$((id + 1))
+    [[ -e $dir/node-$id.pem ]] || make_node $id "$host$also"
+    write_settings $id "$host" "peers = [$peers]"
+  done
+  cat <<NEXT
+
+Install each new node's files on its machine, which needs Fila's service, and start it. For node 1:
+  $0 pack $dir 1 | ssh $1 'sudo tar -xC /etc/fila && sudo systemctl enable --now fila'
+Then call the cluster:
+  fila --server $(address_of "$1") --tls-ca $dir/ca.pem --token-file $dir/ops.token status
+NEXT
+}
+
+# pack ID: the service's group can read the files, and only root can change them.
+pack() {
+  local file
+  mkdir "$scratch/node"
+  for file in ca.pem auth.toml "node-$1".{pem,key,toml}; do
+    [[ -r $dir/$file ]] || fail "there is no $dir/$file; the command cluster creates it (see --help)"
+    cp "$dir/$file" "$scratch/node"
+  done
+  [[ ! -t 1 ]] || fail "pack prints an archive with a key: pipe it to \`sudo tar -xC /etc/fila\` on the node"
+  cd "$scratch/node"
+  mv "node-$1.toml" fila.toml
+  chmod 640 ./*
+  chmod 644 ca.pem
+  tar -cf - --owner=root:0 --group=fila:0 -- *
+}
+
 case $command in
+  cluster) make_cluster "${@:3}" ;;
+  pack)
+    [[ $# == 3 && $3 =~ ^[1-9][0-9]*$ ]] || fail "pack takes a directory and a node's id (see --help)"
+    pack "$3"
+    ;;
+  token)
+    (($# >= 4)) || fail "token takes a directory, a name and permissions (see --help)"
+    [[ $3 =~ ^[A-Za-z0-9][A-Za-z0-9._-]{0,60}$ ]] || fail "\"$3\" can't name a caller: use letters, digits, . _ -"
+    [[ $3 != anonymous ]] || fail "anonymous stands for callers without a token: choose another name"
+    permission_lines "${@:4}" >/dev/null
+    [[ -w $dir/auth.toml ]] || fail "there is no $dir/auth.toml to add to; the command cluster creates it (see --help)"
+    [[ ! -e $dir/$3.token ]] || fail "$dir/$3.token is there already"
+    ! grep -Eq "^ *name *= *[\"']${3//./\\.}[\"']" "$dir/auth.toml" || fail "$dir/auth.toml has a caller $3 already"
+    make_token "$3"
+    caller_entry "${@:3}" >"$scratch/entry"
+    cat "$scratch/entry" >>"$dir/auth.toml"
+    echo "added $3 to $dir/auth.toml; give that file to all nodes"
+    ;;
   ca)
     (($# == 2)) || fail "ca takes a directory (see --help)"
-    mkdir -p "$dir"
-    [[ ! -e $dir/ca.pem && ! -e $dir/ca.key ]] || fail "$dir has an authority already"
-    run openssl req -x509 -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days "$ca_days" -sha256 \
-      -subj "/CN=Fila $(openssl rand -hex 4)" -addext "basicConstraints=critical,CA:TRUE" \
-      -addext "keyUsage=critical,keyCertSign,cRLSign" -keyout "$scratch/key" -out "$scratch/certificate"
-    mv "$scratch/key" "$dir/ca.key"
-    mv "$scratch/certificate" "$dir/ca.pem"
-    chmod 644 "$dir/ca.pem"
-    echo "made $dir/ca.pem and $dir/ca.key"
+    make_ca
     ;;
   node)
     (($# == 4)) || fail "node takes a directory, an id and hosts (see --help)"
     id=$3
     [[ $id =~ ^[1-9][0-9]{0,6}$ ]] || fail "\"$id\" is no node's id"
-    names="URI:spiffe://fila/node/$id"
-    IFS=, read -ra hosts <<<"$4"
-    for host in "${hosts[@]}"; do
-      if [[ $host =~ ^[0-9.]+$ || $host == *:* ]]; then
-        names+=",IP:$host"
-      elif [[ $host =~ ^[A-Za-z0-9*]([A-Za-z0-9.-]*[A-Za-z0-9])?$ ]]; then
-        names+=",DNS:$host"
-      else
-        fail "\"$host\" is no name or address of a host"
-      fi
-    done
-    issue "node-$id" "Fila node $id" "$names"
+    make_node "$id" "$4"
     ;;
   client)
     (($# == 3)) || fail "client takes a directory and a name (see --help)"
