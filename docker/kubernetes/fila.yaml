@@ -1,6 +1,7 @@
 # Three nodes of Fila in Kubernetes 1.28 or later. docker/kubernetes/README.md explains how to run them.
 #
-# Clients connect to fila:50051, and `kubectl exec fila-1 -- fila status` shows the cluster.
+# Run make-secrets.sh first. Clients connect to fila:50051 with the Secret fila-app, and
+# `kubectl exec fila-1 -- fila status` shows the cluster. The marks "TLS" and "without TLS" are for without-tls.sed.
 
 # For clients: any node that is ready.
 apiVersion: v1
@@ -11,8 +12,10 @@ metadata:
 spec:
   selector: {app: fila}
   ports:
-    - {name: grpc, port: 50051, appProtocol: kubernetes.io/h2c}
-    - {name: http, port: 8080}
+    - {name: grpc, port: 50051, appProtocol: https}  # TLS
+    - {name: http, port: 8080, appProtocol: https}  # TLS
+    # without TLS: - {name: grpc, port: 50051, appProtocol: kubernetes.io/h2c}
+    # without TLS: - {name: http, port: 8080}
 ---
 # For the nodes: a name for each, which they need before they are ready, and while they join.
 apiVersion: v1
@@ -25,11 +28,12 @@ spec:
   publishNotReadyAddresses: true
   selector: {app: fila}
   ports:
-    - {name: grpc, port: 50051}
-    - {name: http, port: 8080}
+    - {name: grpc, port: 50051, appProtocol: https}  # TLS
+    - {name: http, port: 8080, appProtocol: https}  # TLS
+    # without TLS: - {name: grpc, port: 50051}
+    # without TLS: - {name: http, port: 8080}
 ---
-# Without TLS, anyone who can connect can use the nodes. This lets in the pods of this namespace only, if the network
-# plugin supports it.
+# Only the pods of this namespace can connect, if the network plugin supports it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -76,9 +80,7 @@ spec:
   template:
     metadata:
       labels: {app: fila}
-      annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "8080"
+      # without TLS: annotations: {prometheus.io/scrape: "true", prometheus.io/port: "8080"}
     spec:
       # After FILA_STOP_DELAY, a node gives calls another 5 s, and then closes its store.
       terminationGracePeriodSeconds: 20
@@ -118,24 +120,32 @@ spec:
             - {name: FILA_ADVERTISE, value: ""}
             - {name: FILA_HTTP_PORT, value: "8080"}
             - {name: FILA_JSON_PORT, value: "0"}
-            - {name: FILA_ALLOW_INSECURE_BIND, value: "true"}
+            - {name: FILA_TLS_CERT, value: "/etc/fila/node-$(FILA_ID).pem"}  # TLS
+            - {name: FILA_TLS_KEY, value: "/etc/fila/node-$(FILA_ID).key"}  # TLS
+            - {name: FILA_PEER_TLS_CERT, value: "/etc/fila/node-$(FILA_ID).pem"}  # TLS
+            - {name: FILA_PEER_TLS_KEY, value: "/etc/fila/node-$(FILA_ID).key"}  # TLS
+            - {name: FILA_PEER_TLS_CA, value: /etc/fila/ca.pem}  # TLS
+            - {name: FILA_AUTH_FILE, value: /etc/fila/auth.toml}  # TLS
+            # without TLS: - {name: FILA_ALLOW_INSECURE_BIND, value: "true"}
             # The service still sends calls for a moment after a pod is deleted, and it moves no open connection.
             - {name: FILA_STOP_DELAY, value: 5s}
             # For the command: kubectl exec fila-1 -- fila status. The service has no pods while none is ready.
             - {name: FILA_SERVERS, value: "127.0.0.1:50051"}
-          # HTTP, because kubelet's gRPC probes can't use TLS. With TLS, add `scheme: HTTPS` to all three.
+            - {name: FILA_CLIENT_TLS_CA, value: /etc/fila/ca.pem}  # TLS
+            - {name: FILA_CLIENT_TOKEN_FILE, value: /etc/fila/ops.token}  # TLS
+          # Not gRPC, because kubelet's gRPC probes can't use TLS. These paths need no token.
           # Reading a long journal can take minutes.
           startupProbe:
-            httpGet: {path: /healthz, port: http}
+            httpGet: {path: /healthz, port: http, scheme: HTTPS}
             periodSeconds: 2
             failureThreshold: 900
           # Fails only if the node hangs. One without a leader is alive: to restart it would not help.
           livenessProbe:
-            httpGet: {path: /healthz, port: http}
+            httpGet: {path: /healthz, port: http, scheme: HTTPS}
             timeoutSeconds: 5
           # Outlasts an election, but drops a node without a leader before it sends its callers away, after 4 s.
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: /readyz, port: http, scheme: HTTPS}
             periodSeconds: 1
             failureThreshold: 3
           resources:
@@ -147,6 +157,8 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/fila}
+            - {name: secrets, mountPath: /etc/fila, readOnly: true}  # TLS
+      volumes: [{name: secrets, secret: {secretName: fila-nodes, defaultMode: 0440}}]  # TLS
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,5 +1,6 @@
 # Workers for the queue "mail", as many as it needs, with KEDA 2.18 or later. Apply it in the namespace of fila.yaml.
-# docs/operate/autoscaling.md, "Scale workers with KEDA", says what to change.
+# docs/operate/autoscaling.md, "Scale workers with KEDA", says what to change. make-secrets.sh creates the Secrets.
+# The marks "TLS" are for without-tls.sed.
 
 # Without `replicas`: KEDA sets them.
 apiVersion: apps/v1
@@ -20,6 +21,8 @@ spec:
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: worker
@@ -28,12 +31,16 @@ spec:
           command: [fila, work, --queue, mail, --count, "0", --parallel, "4", --grace, 300s, --exec, cat]
           env:
             - {name: FILA_SERVERS, value: "fila:50051"}
+            - {name: FILA_CLIENT_TLS_CA, value: /etc/fila/ca.pem}  # TLS
+            - {name: FILA_CLIENT_TOKEN_FILE, value: /etc/fila/token}  # TLS
+          volumeMounts: [{name: fila, mountPath: /etc/fila, readOnly: true}]  # TLS
           resources:
             requests: {cpu: 100m, memory: 64Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+      volumes: [{name: fila, secret: {secretName: fila-app, defaultMode: 0440}}]  # TLS
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
@@ -52,14 +59,14 @@ spec:
       metricType: AverageValue
       metadata:
         # KEDA calls from its own namespace, so replace "default" with Fila's.
-        url: http://fila.default.svc:8080/v1/queues/mail
+        url: https://fila.default.svc:8080/v1/queues/mail
         valueLocation: demand
         # Tasks that one worker runs at a time.
         targetValue: "4"
-        # secure: authModes: bearer,tls
-      # secure: authenticationRef: {name: fila}
+        authModes: bearer,tls  # TLS
+      authenticationRef: {name: fila}  # TLS
 ---
-# Only used once you remove each "# secure:" above.
+# KEDA uses a CA only together with a client certificate. The token decides what it can do.
 apiVersion: keda.sh/v1alpha1
 kind: TriggerAuthentication
 metadata:
@@ -71,8 +78,7 @@ spec:
     - {parameter: cert, name: fila-keda, key: client-keda.pem}
     - {parameter: key, name: fila-keda, key: client-keda.key}
 ---
-# fila.yaml keeps other namespaces out. This lets in KEDA's operator, from the namespace "keda". Without tokens, it can
-# then use the whole HTTP API.
+# fila.yaml keeps other namespaces out. This lets in KEDA's operator, from the namespace "keda".
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

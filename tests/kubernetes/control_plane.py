@@ -14,8 +14,8 @@ from typing import Any
 
 import yaml
 from harness import wait_until
+from secret_store import NAMESPACE, SecretStore
 
-NAMESPACE = "jobs"
 PATIENCE_SECONDS = 180
 Object = dict[str, Any]
 
@@ -38,10 +38,11 @@ def fill_in(template: str, item: Object) -> str:
     return re.sub(r"\{(.*?)\}", values, template)
 
 
-class ControlPlane(abc.ABC):
+class ControlPlane(SecretStore, abc.ABC):
     """One StatefulSet. Subclasses run its pods."""
 
     def __init__(self) -> None:
+        super().__init__()
         self.set: Object = {}
         self.services: dict[str, Object] = {}
         self.pods: dict[str, Object] = {}  # the template that each was made from
@@ -117,6 +118,7 @@ class ControlPlane(abc.ABC):
     def describe(self, pod: str) -> Object:
         state = {"running": {"startedAt": "2026-01-01T00:00:00Z"}} if self.runs(pod) else {"waiting": {}}
         return {"metadata": {"labels": {"controller-revision-hash": revision_of(self.pods[pod])}},
+                "spec": self.pods[pod]["spec"],
                 "status": {"containerStatuses": [{"state": state}]}}
 
     def existing(self, name: str) -> str:
@@ -139,7 +141,7 @@ class ControlPlane(abc.ABC):
                 if name != f"statefulset/{self.set['metadata']['name']}":
                     raise Refused(f"{name} not found")
                 return fill_in(form.removeprefix("jsonpath="), self.set)
-            case ["get", name, "--ignore-not-found", "-o", form]:
+            case ["get", name, "--ignore-not-found", "-o", form] if name.startswith("pod/"):
                 if (pod := name.removeprefix("pod/")) in self.pods:
                     return fill_in(form.removeprefix("jsonpath="), self.describe(pod))
             case ["get", name]:
@@ -160,7 +162,7 @@ class ControlPlane(abc.ABC):
                 for name in names:
                     self.wait(condition, self.existing(name), timeout)
             case _:
-                raise AssertionError(f"the stand-in does not know kubectl {' '.join(words)}")
+                return super().answer(words, text)
         return ""
 
     def kubectl(self, words: list[str], text: str = "") -> subprocess.CompletedProcess[str]:
@@ -174,6 +176,6 @@ class ControlPlane(abc.ABC):
                     done = subprocess.CompletedProcess(words, 0, self.answer(words, text), "")
         except Refused as why:
             done = subprocess.CompletedProcess(words, 1, "", f"error: {why}\n")
-        if words[:2] != ["delete", "pod"]:
+        if self.set and words[:2] != ["delete", "pod"]:
             self.step()
         return done

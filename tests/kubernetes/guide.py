@@ -1,17 +1,22 @@
 """Runs the commands of docker/kubernetes/README.md against a stand-in for Kubernetes."""
 
 import json
+import pathlib
 import re
 import tempfile
 
 import yaml
 from control_plane import ControlPlane, Object
-from harness import TOP
+from harness import TOP, output_of
 from harness.manual import block
 from stand_in import run_with
 
 GUIDE, FILE = "docker/kubernetes/README.md", "docker/kubernetes/fila.yaml"
 MANIFEST = (TOP / FILE).read_text()
+
+
+def without_tls(manifest: str) -> str:
+    return output_of("sed", "-f", TOP / "docker/kubernetes/without-tls.sed", input=manifest)
 
 
 def peers_of(template: Object) -> Object:
@@ -29,12 +34,15 @@ FIVE_NODES = edit_for_five_nodes()
 
 
 class Guide:
-    def __init__(self, kubernetes: ControlPlane) -> None:
-        self.kubernetes = kubernetes
+    """The guide's directory `pki` is in `folder`."""
+
+    def __init__(self, kubernetes: ControlPlane, folder: pathlib.Path) -> None:
+        self.kubernetes, self.pki = kubernetes, folder / "pki"
 
     def follow(self, heading: str, image: str, manifest: str = MANIFEST) -> str:
         """Runs the commands below the heading with this image and manifest, except those that build the image."""
         commands = re.sub(r"(?m)^docker .*", "", block(GUIDE, heading))
+        commands = re.sub(r"\bpki\b", str(self.pki), commands)
         with tempfile.NamedTemporaryFile("w") as file:
             file.write(manifest)
             file.flush()

@@ -1,12 +1,15 @@
 #!/usr/bin/python3
-"""Follows docker/kubernetes/keda.yaml on real nodes: asks as KEDA's metrics-api scaler does, and runs the worker."""
+"""Follows docker/kubernetes/keda.yaml on real nodes: asks as KEDA's metrics-api scaler does, and runs the worker. Also
+checks the Secrets of make-secrets.sh."""
 
 import contextlib
 import json
+import pathlib
 import signal
 import ssl
 import subprocess
 import sys
+import tempfile
 import unittest
 import urllib.parse
 from typing import Any
@@ -15,8 +18,11 @@ import yaml
 
 sys.path.append(f"{sys.path[0]}/..")
 
+from guide import without_tls
 from harness import FILA, PATIENCE_SECONDS, TOP, http, main, output_of, wait_until
-from harness.cluster import Cluster, caller
+from harness.cluster import Cluster
+from secret_store import NAMESPACE, SecretStore
+from stand_in import run_with
 
 TEXT = (TOP / "docker/kubernetes/keda.yaml").read_text()
 
@@ -26,7 +32,7 @@ def by_kind(text: str) -> dict[str, Any]:
     return {document["kind"]: document for document in reversed(list(yaml.safe_load_all(text)))}
 
 
-PLAIN, SECURE = by_kind(TEXT), by_kind(TEXT.replace("# secure: ", ""))
+PLAIN, SECURE = by_kind(without_tls(TEXT)), by_kind(TEXT)
 NODES = by_kind((TOP / "docker/kubernetes/fila.yaml").read_text())
 SCALER = PLAIN["ScaledObject"]["spec"]["triggers"][0]["metadata"]
 URL = urllib.parse.urlsplit(SCALER["url"])
@@ -47,6 +53,12 @@ def ask(cluster: Cluster, token: str = "", tls: ssl.SSLContext | None = None) ->
     status, text = http(url, headers={"Host": URL.netloc, "User-Agent": "Go-http-client/1.1"}, token=token,
                         **({"context": tls} if tls else {}))
     return int(json.loads(text)[SCALER["valueLocation"]]) if status == 200 else f"status {status}"
+
+
+def make_secrets(store: SecretStore, words: object, code: int = 0) -> str:
+    done = run_with("kubectl", store.kubectl, f"docker/kubernetes/make-secrets.sh {words}")
+    assert done.returncode == code, done.stdout
+    return done.stdout
 
 
 class Keda(unittest.TestCase):
@@ -92,28 +104,62 @@ class Keda(unittest.TestCase):
         cluster.kill(3)
         self.assertIn(ask(cluster), ("status 503", "status 504"))
 
-    def test_the_secure_variant_sends_what_a_guarded_node_needs(self) -> None:
+    def test_its_secret_has_what_a_guarded_node_needs(self) -> None:
         trigger, authentication = SECURE["ScaledObject"]["spec"]["triggers"][0], SECURE["TriggerAuthentication"]
         self.assertEqual(trigger["authenticationRef"]["name"], authentication["metadata"]["name"])
         self.assertEqual(trigger["metadata"]["authModes"], "bearer,tls")
-        cluster = Cluster((1,)).guard("secret", caller("keda", "secret", monitor=True))
+        url = urllib.parse.urlsplit(trigger["metadata"]["url"].replace(".default.", f".{NAMESPACE}."))
+        self.assertEqual(url.scheme, "https")
+        cluster, store = Cluster((1,)), SecretStore()
         self.addCleanup(cluster.close)
-        pki = cluster.folder
-        for words in (("ca", pki), ("node", pki, "1", "127.0.0.1"), ("client", pki, "keda")):
-            output_of(TOP / "scripts/make-certificates.sh", *words)
-        secret = {entry["parameter"]: pki / entry["key"] for entry in authentication["spec"]["secretTargetRef"]}
+        make_secrets(store, cluster.folder / "pki")
+        mounted = {name: store.write_secret(name, cluster.folder / name) for name in store.secrets}
+        secret = {entry["parameter"]: mounted[entry["name"]] / entry["key"]
+                  for entry in authentication["spec"]["secretTargetRef"]}
         tls = ssl.create_default_context(cafile=secret["ca"])
         tls.load_cert_chain(secret["cert"], secret["key"])
-        cluster.start(1, "--tls_cert", pki / "node-1.pem", "--tls_key", pki / "node-1.key", "--tls_ca", pki / "ca.pem",
-                      "--tls_client_auth", "require")
+        node = mounted["fila-nodes"]
+        output_of("openssl", "verify", "-CAfile", secret["ca"], "-verify_hostname", url.hostname, node / "node-1.pem")
+        cluster.start(1, "--tls_cert", node / "node-1.pem", "--tls_key", node / "node-1.key",
+                      "--tls_ca", node / "ca.pem", "--tls_client_auth", "require", "--auth_file", node / "auth.toml")
 
         def is_admitted() -> bool:
             cluster.check_running()
             with contextlib.suppress(ConnectionError):  # it does not listen yet
-                return ask(cluster, secret["token"].read_text(), tls) == "status 404"
+                return ask(cluster, secret["token"].read_text().strip(), tls) == "status 404"
             return False
         wait_until("the node looks for the queue", is_admitted)
         self.assertEqual(ask(cluster, tls=tls), "status 401")
+
+
+class Secrets(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder, self.store = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())), SecretStore()
+        self.pki = self.folder / "pki"
+        self.said = make_secrets(self.store, self.pki)
+
+    def holders(self, file: str) -> list[str]:
+        content = (self.pki / file).read_bytes().strip()
+        self.assertNotIn(content.decode(), self.said)
+        return [name for name, files in self.store.secrets.items() if content in b"".join(files.values())]
+
+    def test_each_key_and_token_goes_only_where_it_is_needed(self) -> None:
+        for file, secrets in (("ca.key", []), ("node-5.key", ["fila-nodes"]), ("ops.token", ["fila-nodes"]),
+                              ("app.token", ["fila-app"]), ("keda.token", ["fila-keda"]),
+                              ("prometheus.token", ["fila-prometheus"])):
+            self.assertEqual(self.holders(file), secrets, file)
+
+    def test_a_second_run_changes_nothing_and_other_files_replace_nothing(self) -> None:
+        before = dict(self.store.secrets)
+        make_secrets(self.store, f"--namespace {NAMESPACE} {self.pki}")
+        make_secrets(SecretStore(), self.folder / "staging")
+        for other in "new", "staging":
+            self.assertIn("was not made from", make_secrets(self.store, self.folder / other, code=2))
+        output_of(TOP / "scripts/make-certificates.sh", "token", self.pki, "nodes", "monitor")
+        for words, said in ((self.pki, "can't get the Secret fila-nodes"), ("", "name a directory"),
+                            ("a b", "only one"), ("--namespace A", "takes a name"), ("--force", "no option")):
+            self.assertIn(said, make_secrets(self.store, words, code=2))
+        self.assertEqual(self.store.secrets, before)
 
 
 if __name__ == "__main__":

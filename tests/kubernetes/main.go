@@ -34,10 +34,21 @@ type manifest struct {
 	budget   policy.PodDisruptionBudget
 }
 
+// main runs each test on the file as it is, and after without-tls.sed.
+var withTLS bool
+
+func source(name string) ([]byte, error) {
+	folder := filepath.Join(top, "docker/kubernetes")
+	if withTLS {
+		return os.ReadFile(filepath.Join(folder, name))
+	}
+	return exec.Command("sed", "-f", filepath.Join(folder, "without-tls.sed"), filepath.Join(folder, name)).Output()
+}
+
 // read decodes the file as the API server does with strict validation: unknown and repeated fields are errors.
 func read() (manifest, error) {
 	found := manifest{services: map[string]core.Service{}}
-	text, err := os.ReadFile(filepath.Join(top, "docker/kubernetes/fila.yaml"))
+	text, err := source("fila.yaml")
 	if err != nil {
 		return found, err
 	}
@@ -73,7 +84,7 @@ func theFileDecodesStrictly() error {
 
 // KEDA's own kinds are left to keda_test.py.
 func theWorkersDecodeStrictly() error {
-	text, err := os.ReadFile(filepath.Join(top, "docker/kubernetes/keda.yaml"))
+	text, err := source("keda.yaml")
 	if err != nil {
 		return err
 	}
@@ -137,6 +148,9 @@ func referencesLeadSomewhere() error {
 		if ports[probe.HTTPGet.Port.StrVal] == 0 {
 			err = errors.Join(err, fmt.Errorf("there is no port %q for a probe", probe.HTTPGet.Port.StrVal))
 		}
+		if (probe.HTTPGet.Scheme == core.URISchemeHTTPS) != withTLS {
+			err = errors.Join(err, fmt.Errorf("the probe of %s has the scheme %q", probe.HTTPGet.Path, probe.HTTPGet.Scheme))
+		}
 	}
 	for name, service := range found.services {
 		for _, port := range service.Spec.Ports {
@@ -195,6 +209,14 @@ func filadTakesTheSettingsOfEachPod() error {
 		}
 		address := fmt.Sprintf("fila-%d.%s.jobs.svc:50051", id, found.set.Spec.ServiceName)
 		wanted := map[string]string{"id": fmt.Sprint(id), "port": "50051", "http_port": "8080", "advertise": `"` + address + `"`}
+		wanted["allow_insecure_bind"] = fmt.Sprint(!withTLS)
+		own := fmt.Sprintf("node-%d.pem", id)
+		for name, file := range map[string]string{"tls_cert": own, "peer_tls_cert": own, "auth_file": "auth.toml"} {
+			wanted[name] = `""`
+			if withTLS {
+				wanted[name] = `"/etc/fila/` + file + `"`
+			}
+		}
 		for name, value := range wanted {
 			if settings[name] != value {
 				return fmt.Errorf("pod %d: %s is %s, not %s", id, name, settings[name], value)
@@ -227,9 +249,11 @@ func main() {
 		start := time.Now()
 		fmt.Printf("[ RUN      ] Kubernetes.%s\n", test.name)
 		result := "      OK"
-		if err := test.run(); err != nil {
-			fmt.Println(err)
-			result, failed = " FAILED ", true
+		for _, withTLS = range []bool{true, false} {
+			if err := test.run(); err != nil {
+				fmt.Printf("with TLS %v: %v\n", withTLS, err)
+				result, failed = " FAILED ", true
+			}
 		}
 		fmt.Printf("[ %s ] Kubernetes.%s (%d ms)\n", result, test.name, time.Since(start).Milliseconds())
 	}

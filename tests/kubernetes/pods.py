@@ -1,20 +1,29 @@
 """Runs the pods of control_plane.py in Docker.
 
-A container gets the manifest's variables, arguments, user, limits and security settings, and a new address each time.
+A container gets the manifest's variables, arguments, user, limits, Secrets and security settings, and a new
+address each time.
 There is no scheduler and no network policy, and a service's name also leads to pods that are not ready.
 """
 
+import contextlib
+import http.client
 import ipaddress
 import json
 import os
+import pathlib
 import re
+import socket
+import ssl
 import subprocess
+import tempfile
 import time
+import urllib.parse
 import urllib.request
 
 from cluster import check, docker
-from control_plane import NAMESPACE, PATIENCE_SECONDS, ControlPlane
+from control_plane import PATIENCE_SECONDS, ControlPlane, Object
 from harness import wait_until
+from secret_store import NAMESPACE
 
 ENDPOINT_SECONDS = 3  # for this long, a service may still send calls to a deleted pod
 
@@ -35,7 +44,7 @@ def restrictions_of(pod):
             f"--read-only={rights['readOnlyRootFilesystem']}", "--no-healthcheck",
             "--security-opt", f"no-new-privileges={not rights['allowPrivilegeEscalation']}",
             *(f"--cap-drop={name}" for name in rights["capabilities"]["drop"]),
-            "--memory", container["resources"]["limits"]["memory"].removesuffix("i")]
+            *(f"--memory={size.removesuffix('i')}" for size in container["resources"].get("limits", {}).values())]
 
 
 class Pods(ControlPlane):
@@ -45,6 +54,7 @@ class Pods(ControlPlane):
         super().__init__()
         self.name, self.label = name, f"fila.test={name}"
         self.addresses = {}  # by pod
+        self.mounted: dict[str, tuple[int, int]] = {}  # by Secret: its files' group and mode
         # Only a network whose subnet was given allows fixed addresses. Docker chooses a free one.
         docker("network", "create", "--internal", name)
         subnet = json.loads(docker("network", "inspect", name))[0]["IPAM"]["Config"][0]["Subnet"]
@@ -79,17 +89,71 @@ class Pods(ControlPlane):
                    self.template["containers"][0]["image"], "-c", prepare)
         return volume
 
+    def store_secret(self, name: str, files: dict[str, bytes]) -> None:
+        super().store_secret(name, files)
+        if name in self.mounted:
+            self.project(name)
+
+    def project(self, secret: str) -> None:
+        """As kubelet does: the files belong to root and fsGroup, and one new link changes them all."""
+        group, mode = self.mounted[secret]
+        with tempfile.TemporaryDirectory() as folder:
+            files = self.write_secret(secret, pathlib.Path(folder, "files"))
+            docker("run", "--rm", "--network", "none", "--user", "0", "-v", f"{files}:/new:ro", "--entrypoint", "sh",
+                   "--mount", f"src={self.name}-{secret},dst=/secret,volume-label={self.label}",
+                   self.template["containers"][0]["image"], "-ec", f"""
+                   cd /secret; new=$(mktemp -d ..XXXXXX); cp /new/* $new
+                   chgrp {group} $new/*; chmod {mode:o} $new/*; chmod 755 $new
+                   ln -s $new ..next; mv -T ..next ..data
+                   for name in $(ls $new); do [ -L $name ] || ln -s ..data/$name .; done""")
+
+    def secret_mounts(self, spec: Object) -> list[str]:
+        paths = {mount["name"]: mount["mountPath"] for mount in spec["containers"][0].get("volumeMounts", ())}
+        options = []
+        for volume in spec.get("volumes", ()):
+            secret = volume["secret"]["secretName"]
+            check(secret in self.secrets, f"the Secret {secret} exists, or the pod would wait for it")
+            if secret not in self.mounted:
+                self.mounted[secret] = spec["securityContext"]["fsGroup"], volume["secret"]["defaultMode"]
+                self.project(secret)
+            options += ["-v", f"{self.name}-{secret}:{paths[volume['name']]}:ro"]
+        return options
+
+    def start_client(self, spec: Object) -> list[str]:
+        """Starts an idle pod beside the nodes. Returns the words that run a command in it."""
+        variables = environment_of(spec["containers"][0], 0)
+        client = docker("run", "-d", "--label", self.label, "--network", self.name, *restrictions_of(spec),
+                        *self.secret_mounts(spec), *(f"--env={name}={value}" for name, value in variables.items()),
+                        "--entrypoint", "sleep", self.template["containers"][0]["image"], "1h")
+        return ["docker", "exec", client.strip()]
+
+    def get(self, pod: str, url: str, tls: ssl.SSLContext, token: str = "") -> tuple[int, str]:
+        """Calls the pod as if the URL's host led to it."""
+        parts = urllib.parse.urlsplit(url)
+        check(parts.scheme == "https" and parts.hostname in self.names_of(pod), f"{url} leads to {pod}")
+        with contextlib.closing(http.client.HTTPConnection(parts.netloc)) as connection:
+            plain = socket.create_connection((self.addresses[pod], parts.port), PATIENCE_SECONDS)
+            connection.sock = tls.wrap_socket(plain, server_hostname=parts.hostname)
+            connection.request("GET", parts.path, headers={"Authorization": f"Bearer {token}"} if token else {})
+            answer = connection.getresponse()
+            return answer.status, answer.read().decode()
+
+    def names_of(self, pod: str) -> list[str]:
+        return [f"{pod}.{self.set['spec']['serviceName']}.{NAMESPACE}.svc", *self.services,
+                *(f"{service}.{NAMESPACE}.svc" for service in self.services)]
+
     def start(self, pod: str) -> None:
         container = self.template["containers"][0]
         check("command" not in container, "the manifest uses the image's entry point")
-        mount, = container["volumeMounts"]
+        mount = container["volumeMounts"][0]
         volume = self.provide_volume(f"{mount['name']}-{pod}")
         self.addresses[pod] = str(next(self.free_addresses))
-        names = [f"{pod}.{self.set['spec']['serviceName']}.{NAMESPACE}.svc", *self.services]
+        names = self.names_of(pod)
         variables = environment_of(container, pod.rpartition("-")[2])
         docker("run", "-d", "--name", self.container(pod), "--hostname", pod, "--label", self.label,
                "--network", self.name, "--ip", self.addresses[pod], *(f"--network-alias={name}" for name in names),
                "--mount", f"src={volume},dst={mount['mountPath']},volume-nocopy", *restrictions_of(self.template),
+               *self.secret_mounts(self.template),
                *(f"--env={name}={value}" for name, value in variables.items()),
                container["image"], *container.get("args", ()))
 
@@ -114,9 +178,13 @@ class Pods(ControlPlane):
         container = self.pods[pod]["spec"]["containers"][0]
         probe = container[kind]
         port, = (port["containerPort"] for port in container["ports"] if port["name"] == probe["httpGet"]["port"])
+        scheme = probe["httpGet"].get("scheme", "HTTP").lower()
+        unchecked = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # kubelet checks no certificate
+        unchecked.check_hostname, unchecked.verify_mode = False, ssl.CERT_NONE
         try:
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
-                    f"http://{self.addresses[pod]}:{port}{probe['httpGet']['path']}",
+            with urllib.request.build_opener(urllib.request.ProxyHandler({}),
+                                             urllib.request.HTTPSHandler(context=unchecked)).open(
+                    f"{scheme}://{self.addresses[pod]}:{port}{probe['httpGet']['path']}",
                     timeout=probe.get("timeoutSeconds", 1)):
                 return True
         except OSError:

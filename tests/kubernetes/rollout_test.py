@@ -9,11 +9,12 @@ import unittest
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from control_plane import NAMESPACE, ControlPlane
-from guide import FIVE_NODES, MANIFEST, Guide, peers_of
+from control_plane import ControlPlane
+from guide import FIVE_NODES, MANIFEST, Guide, peers_of, without_tls
 from harness import FILA, PATIENCE_SECONDS, main, wait_until
 from harness.cluster import Cluster
 from harness.manual import Producer
+from secret_store import NAMESPACE
 from stand_in import run_with
 
 ROLLING_UPDATE = re.sub(r"(?m)^  updateStrategy:.*\n", "", MANIFEST)
@@ -21,12 +22,17 @@ ROLL_OUT = "docker/kubernetes/roll-out.sh"
 Done = subprocess.CompletedProcess[str]
 
 
+def for_one_node(manifest: str) -> str:
+    return re.sub(r'(:50051:1),[^"]*', r"\1", manifest).replace("replicas: 3", "replicas: 1")
+
+
 class Processes(ControlPlane):
-    """The node of the image fila:broken does not start."""
+    """The node of the image fila:broken does not start. No node uses TLS; procedures_test.py has that."""
 
     def __init__(self, cluster: Cluster) -> None:
         super().__init__()
         self.cluster = cluster
+        self.store_secret("fila-nodes", {})
         self.left: list[int] = []  # each time that a node was stopped: how many others were ready
 
     def image(self, pod: str) -> str:
@@ -88,9 +94,7 @@ class Rollout(unittest.TestCase):
         self.cluster = Cluster(tuple(range(1, size + 1)))
         self.addCleanup(self.cluster.close)
         self.set = Processes(self.cluster)
-        if size == 1:
-            manifest = re.sub(r'(:50051:1),[^"]*', r"\1", manifest).replace("replicas: 3", "replicas: 1")
-        self.apply(image, manifest)
+        self.apply(image, for_one_node(manifest) if size == 1 else manifest)
         self.set.step()
         if image != "fila:broken":
             self.cluster.wait_ready()
@@ -137,6 +141,24 @@ class Rollout(unittest.TestCase):
         self.script(f"{ROLL_OUT} --wait 20")
         self.assert_all_run("fila")
 
+    def test_no_pod_is_replaced_while_the_secret_is_missing(self) -> None:
+        self.begin("fila", without_tls(MANIFEST), size=1)
+        self.set.secrets.clear()
+        self.apply("fila", for_one_node(MANIFEST))
+        for command in ROLL_OUT, f"{ROLL_OUT} --all-at-once":
+            self.assertIn("the Secret fila-nodes is missing", self.script(command, code=2))
+        self.assertEqual(self.set.deleted, [])
+
+    def test_tls_is_turned_on_or_off_only_all_at_once(self) -> None:
+        self.begin("fila", without_tls(MANIFEST))
+        for manifest, change in (MANIFEST, "turns TLS on"), (without_tls(MANIFEST), "turns TLS off"):
+            self.set.deleted.clear()
+            self.apply("fila", manifest)
+            self.assertIn(change, self.script(ROLL_OUT, code=2))
+            self.assertEqual(self.set.deleted, [])
+            self.script(f"{ROLL_OUT} --all-at-once")
+            self.assertEqual(self.set.deleted, self.set.names)
+
     def test_compose_begins_with_the_node_that_is_down(self) -> None:
         self.begin("fila")
         self.cluster.kill(3)
@@ -159,7 +181,7 @@ class Rollout(unittest.TestCase):
 
     def test_the_guide_adds_and_removes_nodes_while_a_producer_works(self) -> None:
         self.begin("fila")
-        guide = Guide(self.set)
+        guide = Guide(self.set, self.cluster.folder)
         client = [FILA, "--server", self.cluster.servers, "--timeout", "1m"]
         with Producer(client, "mail", pause_seconds=0.25) as producer:
             producer.wait_for_more()

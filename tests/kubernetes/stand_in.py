@@ -16,9 +16,10 @@ PATIENCE_SECONDS = 600
 # Sends its arguments to the test, and ends as the test says. It reads its input only for "-", as kubectl does.
 PROGRAM = f"""#!{sys.executable} -IS
 import _socket, json, os, sys
+text = sys.stdin.read() if "-" in sys.argv else ""  # first, because the test may have to answer a pipe's other end
 test = _socket.socket(_socket.AF_UNIX)
 test.connect(os.path.dirname(__file__) + "/socket")
-test.sendall(json.dumps([sys.argv[1:], sys.stdin.read() if "-" in sys.argv else ""]).encode() + b"\\n")
+test.sendall(json.dumps([sys.argv[1:], text]).encode() + b"\\n")
 code, out, err = json.load(open(test.detach()))
 sys.stdout.buffer.write(os.fsencode(out))
 sys.stderr.write(err)
@@ -46,6 +47,7 @@ def run_with(name: str, answer: Answer, command: str) -> subprocess.CompletedPro
         program.chmod(0o755)
         with output.open("w") as file:
             shell = subprocess.Popen(["bash", "-o", "pipefail", "-c", command], cwd=TOP, stdout=file, stderr=file,
+                                     stdin=subprocess.DEVNULL,
                                      env=os.environ | {"PATH": f"{folder}:{os.environ['PATH']}"})
         try:
             deadline = time.monotonic() + PATIENCE_SECONDS
