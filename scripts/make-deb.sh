@@ -48,8 +48,9 @@ build() {
 # The template of all settings, with the service's own data directory.
 settings() {
   cat <<'TOML'
-# Settings of the service fila: change them and run `systemctl restart fila`. This node is a cluster of its own, and only
-# this machine can reach it. `man filad` explains how to make a cluster of several machines.
+# Settings of the service fila, which reads them from /etc/fila/fila.toml. After a change, run `systemctl restart fila`.
+# This node is a cluster of its own, and only this machine can reach it. `man filad` explains how to make a cluster of
+# several machines.
 
 TOML
   sed -e '1,/^$/d' -e 's|^#data_dir = .*|data_dir = "/var/lib/fila"|' docker/fila.toml
@@ -59,12 +60,14 @@ stage() {
   local completions=$staged/usr/share
   [[ $output != build ]] || rm -rf "$tree" build/fila_*.deb
   [[ ! -e $tree ]] || { echo "make-deb.sh: $tree exists already; remove it, or choose another --output" >&2; exit 2; }
-  mkdir -p "$tree" "$staged/etc/fila" "$completions"/{bash-completion/completions,zsh/vendor-completions,fish/vendor_completions.d}
+  mkdir -p "$tree" "$staged"/{etc,usr/share}/fila "$completions"/{bash-completion/completions,zsh/vendor-completions,fish/vendor_completions.d}
   cp -r packaging/debian "$tree/debian"
   printf ' .\n It was built for %s, and needs its libraries.\n' "$(fila_system PRETTY_NAME)" >>"$tree/debian/control"
   install -D -t "$staged/usr/bin" "$programs"/{filad,fila}
   strip --strip-debug "$staged"/usr/bin/*
-  settings >"$staged/etc/fila/fila.toml"
+  install -t "$staged/usr/bin" scripts/make-certificates.sh
+  # Not in /etc: the service starts once it has settings there.
+  settings >"$staged/usr/share/fila/fila.toml"
   "$programs/fila" completion bash >"$completions/bash-completion/completions/fila"
   "$programs/fila" completion zsh >"$completions/zsh/vendor-completions/_fila"
   "$programs/fila" completion fish >"$completions/fish/vendor_completions.d/fila.fish"

@@ -13,7 +13,7 @@ unpack_package() {
   dpkg-deb --extract "$deb" "$package"
   mv "$package"/usr/{bin,share} "$root"
   rm -r "$root/share/lintian"
-  install -D -m 644 -t "$root/share/fila" "$package/etc/fila/fila.toml" packaging/debian/fila.sysusers
+  install -D -m 644 -t "$root/share/fila" packaging/debian/fila.sysusers
   sed 's|/usr/|/opt/fila/|g' packaging/debian/fila.service >"$root/share/fila/fila.service"
   rm -r "$package"
 }
@@ -38,7 +38,7 @@ bundle_libraries() {
   done
   # Unlike RUNPATH, RPATH also applies to what the libraries load, so they stay unchanged, and it beats LD_LIBRARY_PATH.
   # shellcheck disable=SC2016  # the loader expands it
-  patchelf --force-rpath --set-rpath '$ORIGIN/../lib' "$root"/bin/*
+  patchelf --force-rpath --set-rpath '$ORIGIN/../lib' "$root"/bin/{filad,fila}
   outside=$(libraries | grep -vF "$(realpath "$root")/") || return 0
   echo "stage-archive.sh: the programs still load these from the system: $outside" >&2
   return 1

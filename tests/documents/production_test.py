@@ -72,7 +72,8 @@ class Site:
     def check_balancer(self):
         """It leads to every node, which it would not with failing health checks. Prometheus reaches them too."""
         answered = set()
-        curl = 'curl -f --cacert /etc/fila/ca.pem --oauth2-bearer "$(cat ops.token)" https://10.0.0.10:8080/v1/cluster'
+        curl = ('curl -f --cacert /etc/fila/ca.pem --oauth2-bearer "$(cat pki/ops.token)" '
+                "https://10.0.0.10:8080/v1/cluster")
         wait_until("every node answers through the balancer",
                    lambda: answered.add(json.loads(self.type(curl))["node_id"]) or len(answered) == len(self.nodes))
         for _ in self.nodes:
@@ -101,8 +102,7 @@ def installing_starts_no_node(site):
 
 
 def the_cluster_forms(site):
-    site.follow("make-certificates.sh")
-    site.follow("add_caller")
+    site.follow("make-certificates.sh cluster")
     site.follow("fila queue create")
     roles = re.compile(r"(?m)^\d .*(leader|follower)")
     wait_until("the status shows a leader and two followers",
@@ -121,7 +121,7 @@ def calls_need_a_token_and_its_permission(site):
     assert "PERMISSION_DENIED" in site.refusal("app queue purge mail")
     curl = "curl -sSf --cacert pki/ca.pem https://10.0.0.10:8080/v1/queues"
     assert "401" in site.refusal(curl)
-    assert "mail" in site.type(f'{curl} --oauth2-bearer "$(cat ops.token)"')
+    assert "mail" in site.type(f'{curl} --oauth2-bearer "$(cat pki/ops.token)"')
 
 
 def prometheus_reaches_the_nodes(site):
@@ -165,6 +165,8 @@ def the_backup_restores(site):
 def other_users_read_no_secrets(site):
     for number, node in enumerate(site.nodes, 1):
         assert not node.can_read("nobody", f"/etc/fila/node-{number}.key")
+        assert node.as_root("ls /etc/fila").split() == ["auth.toml", "ca.pem", "fila.toml", f"node-{number}.key",
+                                                        f"node-{number}.pem"]
     for path in ("/etc/fila/backup.token", "/etc/prometheus/prometheus.token", "/etc/prometheus/alertmanager.yml",
                  "/var/backups/fila", site.type("pwd").strip()):
         assert not site.gateway.can_read("nobody", path), path
@@ -179,7 +181,7 @@ def certificates_are_renewed(site):
 
 
 def a_key_with_the_wrong_owner_is_reported_until_it_has_the_right_one(site):
-    site.type("""rm pki/node-1.*; issue 1
+    site.type("""rm pki/node-1.{pem,key}; issue 1
                  tar -cC pki node-1.key node-1.pem | ssh 10.0.0.1 sudo tar -xC /etc/fila""")
     alert = 'ALERTS{alertname="FilaReloadFailed", instance="10.0.0.1:8080"}'
     wait_until("the alert is pending", lambda: site.query(alert))
@@ -197,11 +199,19 @@ def the_ca_is_replaced(site):
     site.gateway.as_root("rm /var/backups/fila/*; /etc/cron.hourly/fila-backup; ls /var/backups/fila/*")
 
 
+def a_new_caller_gets_only_its_queues(site: Site) -> None:
+    site.change_certificates("token pki billing")
+    billing = "fila --token-file pki/billing.token enqueue x --queue"
+    site.type(f"{billing} mail-eu")
+    assert "PERMISSION_DENIED" in site.refusal(f"{billing} orders")
+
+
 def new_nodes_serve_behind_the_balancer(site):
     site.nodes += [Machine(f"10.0.0.{number}", site.shared) for number in (4, 5)]
     site.follow("add-member")
     site.follow("haproxy.cfg")
     site.check_balancer()
+    site.nodes[-1].as_root("grep -q '^stop_delay' /etc/fila/fila.toml")
 
 
 def no_block_is_left(site):
@@ -213,7 +223,7 @@ STEPS = (installing_starts_no_node, the_cluster_forms, a_task_goes_through_the_b
          tasks_flow_with_the_leader_stopped, the_stopped_node_raises_an_alert, the_failed_backup_reaches_the_chat,
          the_backup_restores, other_users_read_no_secrets, certificates_are_renewed,
          a_key_with_the_wrong_owner_is_reported_until_it_has_the_right_one, the_ca_is_replaced,
-         new_nodes_serve_behind_the_balancer, no_block_is_left)
+         a_new_caller_gets_only_its_queues, new_nodes_serve_behind_the_balancer, no_block_is_left)
 
 
 def gather_packages(shared):
