@@ -145,10 +145,10 @@ OneCommandSetsUpANodeForOtherMachines() {
   local address
   address=$(inside hostname -i)
   install "$newer"
-  inside bash -ec "cd /root; $(code_in 'The service' bash | sed "s/10.0.0.1/$address/")"
+  inside bash -ec "cd /srv; $(code_in 'The service' bash | sed "s/10.0.0.1/$address/")"
   [[ $(fila --server "$address:50051" --tls-ca /etc/fila/ca.pem enqueue hello 2>&1) == *UNAUTHENTICATED* ]]
   purge
-  inside rm -r /etc/fila /root/pki
+  inside rm -r /etc/fila /srv/pki
 }
 
 # upgrade_keeps_the_node_of_060 COMMAND: the command can change its settings. Nobody is there to answer a question of dpkg's.
@@ -171,7 +171,7 @@ ANodeOf060KeepsItsOwnSettings() { upgrade_keeps_the_node_of_060 "echo 'data_dir 
 TheArchiveInstallsAsTheManualSays() {
   inside bash -ec "cp -r /packages/download /tmp; cd /tmp/download; $(code_in 'Install from the archive')"
   runs_no_node
-  inside make-certificates.sh cluster /root/pki fila.example
+  inside make-certificates.sh cluster /srv/pki fila.example
   inside bash -ec "$(code_in 'The service' | sed 's|/usr/share|/opt/fila/share|')"
   is ActiveState active
   [[ $(service ExecStart) == */opt/fila/bin/filad* ]]
