@@ -1,6 +1,5 @@
 #include "server/logging.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <iomanip>
@@ -8,6 +7,7 @@
 #include <string_view>
 
 #include "common/base/library_log.h"
+#include "common/base/private_stream.h"
 #include "common/text/quoted.h"
 #include "server/common/log.h"
 
@@ -31,19 +31,10 @@ void LogLibraryError(Library library, std::string_view message) {
   }
 }
 
-// The log names tasks, groups and callers, and the shell creates the file of `2>` so that everybody can read it. A file
-// that was shared with another group, such as that of a log shipper, stays as it is.
-void MakeLogFilePrivate() {
-  struct stat file = {};
-  if (fstat(STDERR_FILENO, &file) != 0 || !S_ISREG(file.st_mode)) return;
-  const bool shared_on_purpose = (file.st_mode & S_IRWXO) == 0 && file.st_gid != getegid();
-  if (!shared_on_purpose) fchmod(STDERR_FILENO, file.st_mode & S_IRWXU);
-}
-
 }  // namespace
 
 void StartLogging(const char* program) {
-  MakeLogFilePrivate();
+  MakeStreamPrivate(STDERR_FILENO);  // the log names tasks, groups and callers
   FLAGS_logtostderr = true;
   FLAGS_log_utc_time = true;
 #if __has_include(<glog/flags.h>)  // glog 0.7

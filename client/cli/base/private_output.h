@@ -1,5 +1,4 @@
-// Tasks that `fila` prints into a file are for that file's owner alone. The shell creates the file of `>`, usually so
-// that everybody can read it.
+// Tasks that `fila` prints into a file are for that file's owner alone.
 #ifndef FILA_CLIENT_CLI_BASE_PRIVATE_OUTPUT_H_
 #define FILA_CLIENT_CLI_BASE_PRIVATE_OUTPUT_H_
 
@@ -7,8 +6,7 @@ namespace fila::cli {
 
 struct Console;
 
-// If stdout is a regular file, takes all rights of the group and of others from it. A file that was shared on purpose
-// stays as it is: it is closed to others, and its group is not this process's own. Call this before printing a task.
+// MakeStreamPrivate for stdout. Call this before printing a task.
 void MakeOutputPrivate(const Console& console);
 
 // The same for stderr.
