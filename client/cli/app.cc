@@ -7,6 +7,7 @@
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
 #include "client/cli/base/suggest.h"
+#include "client/cpp/cluster/settings.h"
 #include "common/base/version.h"
 
 namespace fila::cli {
@@ -66,6 +67,8 @@ class CommandLine {
       auto security = OpenSecurity(security_);
       if (!security.ok()) throw CLI::ValidationError(std::string(security.status().message()));
       common_.security = *std::move(security);
+      const absl::Status safe = client::CheckTokenFor(common_.servers, common_.security);
+      if (!safe.ok()) throw CLI::ValidationError(std::string(safe.message()));
     }
     const std::string problem = invocation_.check ? invocation_.check(console) : "";
     if (!problem.empty()) throw CLI::ValidationError(problem);

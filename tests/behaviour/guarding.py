@@ -59,7 +59,7 @@ def no_benchmark_sends_a_token_to_another_host(stage: Stage, client: Library) ->
     give_token(stage, client)
     for mode in "unary", "stream":
         bench = client._start(at("0.0.0.0", link.address), "bench", "--mode", mode, "--messages", 1)
-        assert bench.finish() != 0
+        assert bench.finish() != 0 and "the token would go to " in bench.log(), bench.log()
     assert not link.dials
 
 
