@@ -95,7 +95,7 @@ grpc::ServerUnaryReactor* EntryService::RefuseLarge(const Door& door, Context* c
                                                     const std::optional<connections::Unparsed>& problem) {
   Arrival arrival;
   Refusal refusal = Arrive(door, context, &arrival);
-  // A caller that is told of overload sends the same again, so first look for what is wrong with the request.
+  // Callers retry after an overload, so report that only if nothing is wrong with the request.
   if (!refusal) refusal = problem ? BadRequest(*problem) : CheckRequestBytes(bytes, door.env->settings);
   return Refuse(arrival, refusal.value_or(FromCallEnd(CallEnd::kOverloaded)));
 }

@@ -76,7 +76,7 @@ INTERFACES = {
 PURE = ("server/algorithms/", "server/replica/", "server/queue/")
 # Where a library's headers can be included. These libraries are slow to compile or belong to one layer.
 LIBRARIES = {
-    r"grpcpp/|grpc/|.*\.grpc\.pb\.h": ("server/api/", "server/requests/errors.", "server/transport/", "server/security/credentials.", "server/connections/stream_meter.cc", "server/connections/request_parser.cc", "server/rest/call.", "server/rest/rest_api.cc", "server/grpc_threads.cc", "common/base/library_log.cc", "client/"),
+    r"grpcpp/|grpc/|.*\.grpc\.pb\.h": ("server/api/", "server/requests/errors.", "server/transport/", "server/security/credentials.", "server/connections/stream_meter.cc", "server/connections/request_parser.cc", "server/rest/call.", "server/rest/rest_api.cc", "server/grpc_threads.cc", "server/grpc_message_limit.cc", "common/base/library_log.cc", "client/"),
     r"rocksdb/": ("server/store/",),
     r"glog/": ("server/common/log.h",),
     r"isa-l": ("server/common/consensus/crc32c.cc",),

@@ -4,6 +4,7 @@
 import concurrent.futures
 import importlib
 import json
+import pathlib
 import resource
 import sys
 import unittest
@@ -101,6 +102,21 @@ class Oversized(unittest.TestCase):
                     self.node.client.enqueue("mail", "hello")
                 self.node.check_running()
                 self.assertEqual({refusal.result()[0] for refusal in refusals}, {"INVALID_ARGUMENT"}, path)
+
+    def test_messages_far_beyond_the_limit_are_refused_before_they_arrive(self):
+        if "libgrpc++.so.1.51" not in pathlib.Path(f"/proc/{self.node.processes[1].pid}/maps").read_text():
+            self.skipTest("only gRPC 1.51 is wrapped for this")
+        wire = field(2, field(1, b"x" * 100_000_000))
+        paths = [f"/fila.v1.QueueService/{name}" for name in ("Enqueue", "EnqueueStream", "Ack", "Consume")]
+        with concurrent.futures.ThreadPoolExecutor(CALLERS) as callers:
+            for code, text, _ in callers.map(self.refusal, [*paths, FOR_STRANGERS[0]] * 4, [wire] * CALLERS):
+                self.assertEqual((code, text), ("RESOURCE_EXHAUSTED", "Received message larger than max (16842752 bytes)"))
+        with self.channel() as channel:  # the connection's other calls go on
+            stub = queue_pb2_grpc.QueueServiceStub(channel)
+            waiting = stub.Dequeue.future(queue_pb2.DequeueRequest(wait={"seconds": 60}))
+            self.assertRaises(grpc.RpcError, channel.unary_unary(paths[0]), wire)
+            stub.Enqueue(queue_pb2.EnqueueRequest(task={"payload": b"hello"}))
+            self.assertEqual(waiting.result().tasks[0].payload, b"hello")
 
     def test_a_long_list_over_http_gets_the_same_error(self):
         status, text = http(f"{self.node.url(1)}/v1/queues/mail/tasks:batch", json.dumps({"tasks": [{}] * 190_000}))
