@@ -181,6 +181,10 @@ void Session::Handle(std::string_view line) {
   const uint64_t lamport = fault != nullptr ? fault->lamport : request->lamport;
   const bool near = api::IsLamportNear(lamport, env_->backend->Lamport(0));
   if (near) observed_ = lamport;
+  // The lines of a client that has left still count, even after a bad one. But a web page can make a browser send an
+  // HTTP request with a line in its body, and leave. So a connection must begin with what is at least meant as JSON.
+  speaks_json_ = speaks_json_ || fault == nullptr || line.starts_with('{');
+  if (!speaks_json_) return RefuseRest(kInvalid, fault->message);
   if (fault != nullptr) return Refuse(kInvalid, fault->message);
   if (!near) return Refuse(kInvalid, "lamport_ts: is far ahead of the cluster's; use one from a reply");
 

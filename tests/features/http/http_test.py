@@ -8,6 +8,7 @@ import gzip
 import json
 import pathlib
 import re
+import signal
 import socket
 import sys
 import time
@@ -243,6 +244,22 @@ def only_a_token_allows_any_name(_):
             assert ask(node, "/", headers={"Host": "other.example"})[0] == of_the_page
 
 
+def a_page_that_leaves_cannot_post_to_the_legacy_port(_):
+    def line(payload):
+        return json.dumps({"type": "enqueue", "source": 1, "lamport_ts": 1, "payload": {"payload": payload}}) + "\n"
+
+    port = free_ports(1)
+    with Cluster((1,), ("--json_port", port)) as node:
+        node.kill(1, signal.SIGSTOP)  # so both clients have left before the node can refuse their first line
+        for text in "POST / HTTP/1.1\r\nHost: a\r\n\r\n\n" + line("of a page"), "{}\n" + line("of a producer"):
+            with socket.create_connection(("127.0.0.1", port)) as connection:
+                connection.sendall(text.encode())
+        node.kill(1, signal.SIGCONT)
+        wait_until("the producer's task is added", lambda: "of a producer" in node.fila("task", "list", "--payload",
+                                                                                        check=False))
+        assert len(node.task_ids("default")) == 1
+
+
 def a_page_cannot_post_to_the_grpc_port(node):
     with grpc.insecure_channel(node.address(1), [("grpc.enable_http_proxy", 0)]) as channel:
         status = channel.unary_unary("/fila.v1.ClusterService/GetClusterStatus")
@@ -361,7 +378,8 @@ TESTS = (a_duration_can_have_any_number_of_digits, answers_name_the_cluster_and_
          payloads_can_be_text_or_json, chunked_bodies_are_read_within_limits, head_is_get_without_the_body,
          a_wait_outlasts_the_request_timeout, unused_ports_sleep_through_grpc_calls,
          a_request_without_a_token_needs_a_name_of_the_node, a_pod_takes_the_short_names_of_its_services,
-         only_a_token_allows_any_name, a_page_cannot_post_to_the_grpc_port, the_description_agrees_with_the_node)
+         only_a_token_allows_any_name, a_page_that_leaves_cannot_post_to_the_legacy_port,
+         a_page_cannot_post_to_the_grpc_port, the_description_agrees_with_the_node)
 WITH_OTHER_PROGRAMS = (a_quiet_event_stream_passes_nginx, node_go_and_curl_add_and_find_tasks)
 
 
