@@ -130,6 +130,8 @@ absl::Status NoMoment(absl::string_view text) {
 }  // namespace
 
 absl::StatusOr<absl::TimeZone> ParseTimeZone(absl::string_view text) {
+  constexpr size_t kZoneBytesMax = 256;  // the longest name has about 40
+  if (text.size() > kZoneBytesMax) return absl::InvalidArgumentError("is too long; give a name such as Europe/Lisbon");
   text = absl::StripAsciiWhitespace(text);
   if (absl::EqualsIgnoreCase(text, "UTC") || text == "Z") return absl::UTCTimeZone();
   const std::vector<std::string> parts = absl::StrSplit(absl::StrReplaceAll(text, {{" ", "_"}}), '/');

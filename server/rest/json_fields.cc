@@ -18,6 +18,7 @@
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/util/json_util.h"
 #include "server/connections/request_parser.h"
+#include "server/requests/limits.h"
 
 namespace fila::rest {
 namespace {
@@ -230,6 +231,7 @@ class FieldChecker {
       const auto [first, is_new] = entries.emplace(entry.key, entry.text);
       if (first->second != entry.text) return Fail(place, " has a name twice, with different values");
       if (is_new) kept.push_back(std::move(entry));
+      if (kept.size() > api::kHeadersMax) break;  // these are enough for the refusal
     }
     map->children = std::move(kept);
     return true;

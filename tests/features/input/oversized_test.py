@@ -16,7 +16,7 @@ sys.path.append(f"{sys.path[0]}/../..")
 from harness import PATIENCE_SECONDS, TOP, http, main
 from harness.cluster import Cluster
 
-from fila.v1 import queue_pb2, queue_pb2_grpc
+from fila.v1 import queue_pb2, queue_pb2_grpc, schedule_pb2
 
 MEMORY_BYTES, REQUEST_BYTES, CALLERS = 1 << 30, 16_000_000, 20
 UNKNOWN_FIELDS = b"\xfa\x07\x00" * (REQUEST_BYTES // 3)  # empty strings in field 127
@@ -94,6 +94,8 @@ class Oversized(unittest.TestCase):
                  if path.rpartition("/")[2] in ("EnqueueBatch", "EnqueueStream", "Ack", "Consume")]
         one_text = field(2, field(1, b"x" * REQUEST_BYTES))  # the id of a task or lease
         calls += [("/fila.v1.QueueService/Enqueue", one_text), ("/fila.v1.QueueService/Ack", one_text),
+                  ("/fila.v1.ScheduleService/CreateSchedule", schedule_pb2.CreateScheduleRequest(schedule={
+                      "name": "a", "cron": "@daily", "time_zone": "a/" * (REQUEST_BYTES // 2)}).SerializeToString()),
                   (FOR_STRANGERS[0], UNKNOWN_FIELDS)]
         with concurrent.futures.ThreadPoolExecutor(CALLERS) as callers:
             for path, wire in calls:
@@ -121,6 +123,13 @@ class Oversized(unittest.TestCase):
     def test_a_long_list_over_http_gets_the_same_error(self):
         status, text = http(f"{self.node.url(1)}/v1/queues/mail/tasks:batch", json.dumps({"tasks": [{}] * 190_000}))
         self.assertEqual((status, "TASKS_TOO_MANY" in text, "more than 10000" in text), (400, True, True), text)
+
+    def test_a_task_with_countless_headers_fails_alone_over_http(self):
+        tasks = [{"headers": {f"h{n}": "" for n in range(count)}} for count in (190_000, 64)]
+        refused, added = self.node.call("queues/mail/tasks:batch", json.dumps({"tasks": tasks}))["results"]
+        self.assertIn("HEADERS_TOO_MANY", json.dumps(refused))
+        [task] = self.node.json("task", "list", "--queue", "mail", "--payload")
+        self.assertEqual((task["task_id"], len(task["headers"])), (added["receipt"]["task_id"], 64))
 
     def test_a_cron_expression_can_list_every_value_and_no_more(self):
         def create(cron):
