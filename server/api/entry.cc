@@ -1,6 +1,7 @@
 #include "server/api/entry.h"
 
 #include "absl/strings/str_replace.h"
+#include "grpc/grpc_security_constants.h"
 #include "server/common/net/ip_address.h"
 #include "server/requests/bounds.h"
 #include "server/security/credentials.h"
@@ -46,10 +47,20 @@ security::Proof ProofOf(const grpc::CallbackServerContext& context) {
 }
 
 // Over TLS, a browser speaks HTTP/2, so any page can make it post a gRPC message. It then names the page's origin.
+bool MayBeFromPage(const grpc::CallbackServerContext& context) {
+  if (!context.client_metadata().contains("origin")) return false;
+  const std::shared_ptr<const grpc::AuthContext> connection = context.auth_context();
+  if (connection == nullptr) return false;
+  const std::vector<grpc::string_ref> kinds =
+      connection->FindPropertyValues(GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME);
+  return !kinds.empty() && kinds.front() != "insecure";
+}
+
 absl::StatusOr<security::Caller> Identify(const grpc::CallbackServerContext& context, const security::Access* access) {
   const security::Proof proof = access == nullptr ? security::Proof() : ProofOf(context);
-  if (context.client_metadata().contains("origin") && (access == nullptr || access->AdmitsWithoutToken(proof))) {
-    return absl::UnauthenticatedError("a call from a web page needs a token");
+  if (MayBeFromPage(context) && (access == nullptr || access->AdmitsWithoutToken(proof))) {
+    return absl::UnauthenticatedError(
+        "a call with the metadata \"origin\" may come from a web page, so it needs a token of the auth file");
   }
   return access == nullptr ? security::Caller::Anyone() : access->Authenticate(proof);
 }

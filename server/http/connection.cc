@@ -213,8 +213,9 @@ std::optional<Response> Connection::RefusePage() {
   const std::string host = HostOf(head);
   origin_.clear();
   if (MayBeRebound(host)) {
-    const std::string why = absl::StrCat("requests without a token can't use the name ", Quoted(HostName(host)),
-                                         "; if that name is yours, add it to the node's setting http_allowed_hosts");
+    const std::string why =
+        absl::StrCat("only callers with a token of the auth file can use the name ", Quoted(HostName(host)),
+                     "; if that name is yours, add it to the node's setting http_allowed_hosts");
     security::LogRefusedLogin("http", address_, why);
     return Response{.status = 403, .body = why + "\n", .headers = {{"X-Content-Type-Options", "nosniff"}}};
   }

@@ -22,6 +22,7 @@ sys.path.append(f"{sys.path[0]}/../..")
 from harness import free_ports, http, named, need, output_of, run, wait_until
 from harness.cluster import Cluster, caller
 from harness.nginx import nginx
+from harness.tls import TlsNode
 
 SILENCE_SECONDS_MAX = 20  # less than a node leaves an idle connection open
 BROWSER = {"User-Agent": "Mozilla/5.0 (X11; Linux x86_64) Firefox/128.0"}
@@ -223,7 +224,7 @@ def a_request_without_a_token_needs_a_name_of_the_node(node):
     for path in ("/healthz", "/readyz"):
         assert ask(node, path, headers={"Host": "other.example"})[0] == 200, path
     assert " 403 " in exchange(node, b"GET http://other.example/ HTTP/1.1\r\nHost: localhost\r\n\r\n")
-    assert "can't use the name" in node.log(1)
+    assert "http_allowed_hosts" in node.log(1)
 
 
 def a_pod_takes_the_short_names_of_its_services(_):
@@ -261,10 +262,19 @@ def a_page_that_leaves_cannot_post_to_the_legacy_port(_):
 
 
 def a_page_cannot_post_to_the_grpc_port(node):
-    with grpc.insecure_channel(node.address(1), [("grpc.enable_http_proxy", 0)]) as channel:
-        status = channel.unary_unary("/fila.v1.ClusterService/GetClusterStatus")
-        assert status.future(b"").code() == grpc.StatusCode.OK
-        assert status.future(b"", metadata=[("origin", "https://other.example")]).code().name == "UNAUTHENTICATED"
+    def codes_of(channel):
+        with channel:
+            status = channel.unary_unary("/fila.v1.ClusterService/GetClusterStatus")
+            return [status.future(b"", metadata=metadata).code().name
+                    for metadata in ([], [("origin", "https://other.example")])]
+
+    direct = [("grpc.enable_http_proxy", 0)]
+    # Without TLS, no browser speaks HTTP/2.
+    assert codes_of(grpc.insecure_channel(node.address(1), direct)) == ["OK", "OK"]
+    with TlsNode() as secure:
+        certificate, key = (path.read_bytes() for path in secure.authority.issue())
+        credentials = grpc.ssl_channel_credentials(secure.authority.pem().encode(), key, certificate)
+        assert codes_of(grpc.secure_channel(secure.address(1), credentials, direct)) == ["OK", "UNAUTHENTICATED"]
 
 
 def the_description_agrees_with_the_node(node):
