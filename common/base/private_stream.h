@@ -3,17 +3,19 @@
 #define FILA_COMMON_BASE_PRIVATE_STREAM_H_
 
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 namespace fila {
 
-// If `stream` is a regular file, takes all rights of the group and of others from it. A file that was shared on
-// purpose, as with a log shipper, stays as it is: it is closed to others, and its group is not this process's own.
+// If `stream` is a regular file, takes all rights of others from it. Those of its group go too, unless it was shared on
+// purpose, as with a log shipper: it has an ACL, or its group is not this process's own.
 inline void MakeStreamPrivate(int stream) {
   struct stat file = {};
   if (fstat(stream, &file) != 0 || !S_ISREG(file.st_mode)) return;
-  const bool shared_on_purpose = (file.st_mode & S_IRWXO) == 0 && file.st_gid != getegid();
-  if (!shared_on_purpose) fchmod(stream, file.st_mode & S_IRWXU);
+  const bool shared_on_purpose =
+      file.st_gid != getegid() || fgetxattr(stream, "system.posix_acl_access", nullptr, 0) > 0;
+  fchmod(stream, file.st_mode & (shared_on_purpose ? S_IRWXU | S_IRWXG : S_IRWXU));
 }
 
 }  // namespace fila

@@ -5,6 +5,7 @@ import os
 import pathlib
 import shutil
 import stat
+import struct
 import subprocess
 import sys
 import tempfile
@@ -140,7 +141,7 @@ class SavedTasks(unittest.TestCase):
         self.saved = self.cluster.folder / "saved"
         self.cluster.shell("fila enqueue --task-id done secret && fila work --exec cat && "
                            "fila enqueue --task-id dead secret && ! fila work --exec 'echo secret >&2; exit 65' && "
-                           "fila enqueue --count 3 secret")
+                           "fila enqueue --count 3 secret && fila schedule create daily --cron @yearly secret")
 
     def mode_after(self, command: str) -> int:
         self.saved.unlink(missing_ok=True)
@@ -150,7 +151,7 @@ class SavedTasks(unittest.TestCase):
     def test_are_private_in_the_file_of_a_redirect(self) -> None:
         for command in ("task list --json --payload", "task list", "dlq list", "task get dead", "task find dead",
                         "task status done", "task wait done", "enqueue --task-id done --wait secret", "work",
-                        "work --json", "work --exec cat", "cluster snapshot -", "cluster snapshot /dev/stdout"):
+                        "work --json", "schedule list --json", "cluster snapshot -", "cluster snapshot /dev/stdout"):
             with self.subTest(command):
                 self.assertEqual(self.mode_after(command), 0o600)
                 self.assertIn(b"secret", self.saved.read_bytes())
@@ -169,9 +170,22 @@ class SavedTasks(unittest.TestCase):
         share_with_group(self.saved)
         self.cluster.shell("fila work --json >>saved")
         self.assertEqual(mode(self.saved), 0o640)
+        self.saved.chmod(0o664)
+        self.cluster.shell("fila work --json >>saved")
+        self.assertEqual(mode(self.saved), 0o660)
+
+    def test_keep_a_reader_that_an_acl_names(self) -> None:
+        owner, user, group, mask, others, nobody = 0x01, 0x02, 0x04, 0x10, 0x20, 65534
+        entries = (owner, 6, -1), (user, 4, nobody), (group, 0, -1), (mask, 4, -1), (others, 4, -1)
+        self.saved.touch()
+        os.setxattr(self.saved, "system.posix_acl_access",
+                    struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries))
+        self.cluster.shell("fila work --json >>saved")
+        self.assertEqual(mode(self.saved), 0o640)  # the group's bits are the ACL's mask
 
     def test_change_no_other_output(self) -> None:
-        for command in "status", "queue list --json", "export", "outbox schema", "completion bash", "enqueue x":
+        for command in ("status", "queue list --json", "export", "outbox schema", "completion bash", "enqueue x",
+                        "work --exec 'echo handled'"):
             self.assertEqual(self.mode_after(command), 0o666, command)
         self.cluster.shell("fila work --exec 'touch made'; mkfifo pipe; fila task list 1<>pipe")
         self.assertEqual([mode(self.cluster.folder / name) for name in ("made", "pipe")], [0o666, 0o666])

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/cli/base/options.h"
+#include "client/cli/base/private_output.h"
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/leftovers.h"
@@ -123,6 +124,7 @@ int RunScheduleCreate(const Common& common, const ScheduleSettings& settings, Co
 }
 
 int RunScheduleList(const Common& common, Console& console) {
+  MakeOutputPrivate(console);
   client::Client client(OptionsOf(common));
   std::vector<std::vector<std::string>> rows = {{"schedule", "when", "queue", "next", "tasks", "problem", "last run"}};
   for (const auto& page : client::Pages(client, &client::Client::ListSchedules)) {

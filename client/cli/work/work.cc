@@ -406,7 +406,7 @@ client::WorkerOptions WorkerOptionsOf(const WorkSettings& settings) {
 }
 
 int RunWork(const Common& common, const WorkSettings& settings, Console& console) {
-  MakeOutputPrivate(console);
+  if (settings.prints()) MakeOutputPrivate(console);  // otherwise it is the log of the user's own command
   IgnoreSigpipe();
   std::atomic<bool> stopped{false};
   StopSignals signals;
