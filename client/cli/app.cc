@@ -63,7 +63,7 @@ class CommandLine {
       const std::string problem = AddServers(servers.empty() ? kDefaultServer : servers, common_.servers);
       if (!problem.empty()) throw CLI::ValidationError("FILA_SERVERS", problem);
     }
-    if (!app_.got_subcommand("inspect") && !app_.got_subcommand("completion")) {
+    if (CallsNodes()) {
       auto security = OpenSecurity(security_);
       if (!security.ok()) throw CLI::ValidationError(std::string(security.status().message()));
       common_.security = *std::move(security);
@@ -94,6 +94,11 @@ class CommandLine {
   CLI::App& app() { return app_; }
 
  private:
+  bool CallsNodes() const {
+    const bool prints_schema = app_.got_subcommand("outbox") && app_.get_subcommand("outbox")->got_subcommand("schema");
+    return !prints_schema && !app_.got_subcommand("inspect") && !app_.got_subcommand("completion");
+  }
+
   CLI::App app_{"Adds tasks to Fila's queues, works on them, and shows the cluster.", "fila"};
   Invocation invocation_;
   Common common_;
