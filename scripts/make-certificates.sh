@@ -8,6 +8,7 @@ usage() {
 usage: make-certificates.sh cluster DIR HOST… [--also HOST[,HOST…]]
        make-certificates.sh pack DIR ID
        make-certificates.sh token DIR NAME PERMISSION[=QUEUE,…]…
+       make-certificates.sh token DIR NAME
        make-certificates.sh ca DIR
        make-certificates.sh node DIR ID HOST[,HOST…]
        make-certificates.sh client DIR NAME
@@ -24,6 +25,7 @@ pack    prints a tar archive of the files that one node needs; unpack it there w
 token   creates DIR/NAME.token, and adds that caller to DIR/auth.toml, which you then copy to the nodes. The permissions
         are enqueue, dequeue, status, admin, broadcast, listen, revoke and monitor. Each covers all queues, unless you
         list some: enqueue=invoices,mail-*
+        Without permissions, it gives an existing caller a new token. The old one stops working when the nodes get the file
 ca      creates an authority: DIR/ca.pem, which everybody may have, and DIR/ca.key, which only you may have
 node    creates DIR/node-ID.pem and .key for one node, valid for the names or addresses HOST and the URI
         spiffe://fila/node/ID. Use them for --tls_cert, --tls_key and --peer_tls_*
@@ -33,7 +35,7 @@ revoke  revokes the current certificate NAME, which is node-ID or client-NAME, o
         that you moved away: copy the new DIR/ca.pem to the nodes, and they reject it within seconds
 
 Certificates are valid for 365 days (set FILA_CERTIFICATE_DAYS to change this), the authority for ten years. The script
-overwrites no key, certificate or token: to renew one, move the old files away first.
+overwrites no key, certificate or token: to renew one, move its files away, and run the command for it again.
 HELP
 }
 
@@ -126,10 +128,12 @@ spelling_of() {
   fail "\"$1\" is not a host name or an IP address; give it without a port or brackets"
 }
 
+hash_of() { tr -d '\n' <"$1" | openssl dgst -sha256 -r | cut -c 1-64; }
+
 # caller_entry NAME PERMISSION…: prints the caller's part of the auth file, for the token in DIR/NAME.token.
 caller_entry() {
   local hash
-  hash=$(tr -d '\n' <"$dir/$1.token" | openssl dgst -sha256 -r | cut -c 1-64)
+  hash=$(hash_of "$dir/$1.token")
   printf '\n[[caller]]\nname = "%s"\ntokens = ["sha256:%s"]\n' "$1" "$hash"
   shift
   permission_lines "$@"
@@ -213,9 +217,27 @@ write_settings() {
   echo "$verb $file"
 }
 
-# check_nodes HOST…: fails unless these hosts make a cluster, and fit what DIR has of one already.
+# replace_token NAME: only the hash in that caller's `tokens` changes.
+replace_token() {
+  local hash
+  openssl rand -hex 32 >"$scratch/token"
+  hash=$(hash_of "$scratch/token")
+  awk -v name="$1" -v hash="$hash" '
+    /^ *\[/ { is_it = 0 }
+    /^ *name *=/ { split($0, words, /["\047]/); is_it = words[2] == name }
+    is_it && /^ *tokens *=.*\]/ { $0 = "tokens = [\"sha256:" hash "\"]"; replaced = 1 }
+    { print }
+    END { exit !replaced }' "$dir/auth.toml" >"$scratch/auth" ||
+    fail "$dir/auth.toml has no caller $1 with a line of \`tokens\` below its name; for a new one, give a name and permissions"
+  mv "$scratch/token" "$dir/$1.token"
+  mv "$scratch/auth" "$dir/auth.toml"
+  echo "made $dir/$1.token, and replaced the old one in $dir/auth.toml; give that file to all nodes"
+}
+
+# check_nodes ALSO_SPELLINGS HOST…: fails unless these hosts make a cluster, and fit what DIR has of one already.
 check_nodes() {
-  local id=0 host spelling seen=$'\n' node
+  local also_spellings=$1 id=0 host spelling seen=$'\n' node names lacking
+  shift
   (($# >= 1 && $# <= nodes_max)) || fail "cluster takes a directory and 1 to $nodes_max hosts, one for each node (see --help)"
   for host; do
     node=$dir/node-$((++id))
@@ -228,21 +250,29 @@ check_nodes() {
     [[ -e $node.pem && -e $node.key ]] || fail "only one of $node.pem and .key is there: move it away to get a new pair"
     # New tokens would give the new nodes other callers than the old ones have.
     [[ -e $dir/auth.toml ]] || fail "$dir has certificates of nodes, but no auth.toml: copy theirs there, or choose a new directory"
-    openssl x509 -in "$node.pem" -noout -text | names_in | grep -xF "$spelling" >/dev/null ||
+    names=$(openssl x509 -in "$node.pem" -noout -text | names_in)
+    grep -qxF "$spelling" <<<"$names" ||
       fail "$node.pem is not for $host: list the hosts in the order of their ids, or move that certificate and its key away"
+    lacking=$(grep -vxF "$names" <<<"$also_spellings" | grep -m 1 .) || continue
+    fail "$node.pem is not for ${lacking#*:}: move that certificate and its key away to get a new pair"
   done
+  node=$dir/node-$(($# + 1)).toml
+  [[ ! -e $node ]] || fail "$dir has more than $# nodes: list all their hosts, or move $node away if that node was removed"
   [[ -e $dir/auth.toml ]] || (($# % 2)) || fail "a new cluster needs an odd number of nodes, such as 1, 3 or 5, not $#"
 }
 
 # Checks all input before it writes a file.
 make_cluster() {
-  local nodes=() also='' extra host id=0 peers=''
+  local nodes=() also='' also_spellings='' extra host id=0 peers=''
   while (($#)); do
     case $1 in
       --also)
         [[ -n ${2:-} ]] || fail "--also takes names or addresses, separated by commas"
         IFS=, read -ra extra <<<"$2"
-        for host in "${extra[@]}"; do spelling_of "$host" >/dev/null; also+=,$host; done
+        for host in "${extra[@]}"; do
+          also_spellings+=$(spelling_of "$host")$'\n'
+          also+=,$host
+        done
         shift
         ;;
       -*) fail "cluster has no option $1 (see --help)" ;;
@@ -251,7 +281,7 @@ make_cluster() {
     shift
   done
   set -- ${nodes[@]+"${nodes[@]}"}  # the bash of macOS takes an empty array for unset
-  check_nodes "$@"
+  check_nodes "$also_spellings" "$@"
   for host; do
     id=$((id + 1))
     peers+="${peers:+, }\"$(address_of "$host"):$id\""
@@ -299,13 +329,14 @@ case $command in
     pack "$3"
     ;;
   token)
-    (($# >= 4)) || fail "token takes a directory, a name and permissions (see --help)"
+    (($# >= 3)) || fail "token takes a directory, a name and permissions (see --help)"
     [[ $3 =~ ^[A-Za-z0-9][A-Za-z0-9._-]{0,60}$ ]] || fail "\"$3\" can't name a caller: use letters, digits, . _ -"
     [[ $3 != anonymous ]] || fail "anonymous stands for callers without a token: choose another name"
     permission_lines "${@:4}" >/dev/null
     [[ -w $dir/auth.toml ]] || fail "there is no $dir/auth.toml to add to; the command cluster creates it (see --help)"
     [[ ! -e $dir/$3.token ]] || fail "$dir/$3.token is there already"
-    ! grep -Eq "^ *name *= *[\"']${3//./\\.}[\"']" "$dir/auth.toml" || fail "$dir/auth.toml has a caller $3 already"
+    (($# > 3)) || { replace_token "$3"; exit; }
+    ! grep -Eq "^ *name *= *[\"']${3//./\\.}[\"']" "$dir/auth.toml" || fail "$dir/auth.toml has a caller $3 already; to replace its token, give no permissions"
     make_token "$3"
     caller_entry "${@:3}" >"$scratch/entry"
     cat "$scratch/entry" >>"$dir/auth.toml"

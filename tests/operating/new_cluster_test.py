@@ -104,6 +104,17 @@ class RealNodes(unittest.TestCase):
         for words in ("enqueue", "--queue", "orders", "x"), ("work", "--queue", "mail-eu"):
             self.assertIn("PERMISSION_DENIED", cluster.call_as("billing", *words).stderr)
 
+    def test_a_replaced_token_stops_working_and_its_caller_keeps_its_permissions(self) -> None:
+        cluster = self.cluster
+        cluster.make("127.0.0.1")
+        (cluster.pki / "app.token").rename(cluster.pki / "leaked.token")
+        output_of(SCRIPT, "token", cluster.pki, "app")
+        cluster.install(1)
+        wait_until("the node takes the new one", lambda: cluster.call_as("app", "enqueue", "x").returncode == 0)
+        self.assertIn("UNAUTHENTICATED", cluster.call_as("leaked", "enqueue", "x").stderr)
+        self.assertIn("PERMISSION_DENIED", cluster.call_as("app", "task", "list").stderr)
+        self.assertEqual(cluster.call_as("ops", "task", "list").returncode, 0)
+
 
 class Files(unittest.TestCase):
     def setUp(self) -> None:
@@ -180,6 +191,7 @@ class Files(unittest.TestCase):
         self.script("cluster", "a", "b", "c")
         (self.pki / "app.token").unlink()
         for words, reason in (("cluster b a c", "node-1.pem is not for b"), ("pack 4", "node-4.pem"),
+                              ("cluster a b c --also a,lb", "node-1.pem is not for lb"), ("cluster a", "more than 1"),
                               ("token ops admin", "there already"), ("token app admin", "a caller app already"),
                               ("token x", "and permissions"), ("token ../x admin", "can't name a caller"),
                               ("token anonymous admin", "without a token"), ("token x root", "no permission"),
