@@ -247,7 +247,8 @@ def only_a_token_allows_any_name(_):
 
 def a_page_that_leaves_cannot_post_to_the_legacy_port(_):
     def line(payload):
-        return json.dumps({"type": "enqueue", "source": 1, "lamport_ts": 1, "payload": {"payload": payload}}) + "\n"
+        fields = {"type": "enqueue", "source": 1, "target": None, "lamport_ts": 1, "payload": {"payload": payload}}
+        return json.dumps(fields) + "\n"
 
     port = free_ports(1)
     with Cluster((1,), ("--json_port", port)) as node:
@@ -256,8 +257,8 @@ def a_page_that_leaves_cannot_post_to_the_legacy_port(_):
             with socket.create_connection(("127.0.0.1", port)) as connection:
                 connection.sendall(text.encode())
         node.kill(1, signal.SIGCONT)
-        wait_until("the producer's task is added", lambda: "of a producer" in node.fila("task", "list", "--payload",
-                                                                                        check=False))
+        wait_until("the producer's task is added",
+                   lambda: "of a producer" in node.run("task", "list", "--json", "--payload").stdout)
         assert len(node.task_ids("default")) == 1
 
 

@@ -112,7 +112,8 @@ class Oversized(unittest.TestCase):
         paths = [f"/fila.v1.QueueService/{name}" for name in ("Enqueue", "EnqueueStream", "Ack", "Consume")]
         with concurrent.futures.ThreadPoolExecutor(CALLERS) as callers:
             for code, text, _ in callers.map(self.refusal, [*paths, FOR_STRANGERS[0]] * 4, [wire] * CALLERS):
-                self.assertEqual((code, text), ("RESOURCE_EXHAUSTED", "Received message larger than max (16842752 bytes)"))
+                self.assertEqual(code, "RESOURCE_EXHAUSTED")
+                self.assertEqual(text, "Received message larger than max (16842752 bytes)")
         with self.channel() as channel:  # the connection's other calls go on
             stub = queue_pb2_grpc.QueueServiceStub(channel)
             waiting = stub.Dequeue.future(queue_pb2.DequeueRequest(wait={"seconds": 60}))
@@ -129,7 +130,7 @@ class Oversized(unittest.TestCase):
         refused, added = self.node.call("queues/mail/tasks:batch", json.dumps({"tasks": tasks}))["results"]
         self.assertIn("HEADERS_TOO_MANY", json.dumps(refused))
         [task] = self.node.json("task", "list", "--queue", "mail", "--payload")
-        self.assertEqual((task["task_id"], len(task["headers"])), (added["receipt"]["task_id"], 64))
+        self.assertEqual((task["task"]["task_id"], len(task["headers"])), (added["receipt"]["task_id"], 64))
 
     def test_a_cron_expression_can_list_every_value_and_no_more(self):
         def create(cron):
@@ -147,8 +148,9 @@ class Oversized(unittest.TestCase):
         dequeue = queue_pb2.DequeueRequest(max_tasks=1000, worker_id="w", request_id="r")
         first = stub.Dequeue(dequeue).tasks
         for part in first[:500], first[500:]:
-            stub.ExtendLease(queue_pb2.ExtendLeaseRequest(leases=[
-                {"task_id": task.task_id, "lease_token": task.lease_token, "checkpoint": b"c" * 4096} for task in part]))
+            leases = [{"task_id": task.task_id, "lease_token": task.lease_token, "checkpoint": b"c" * 4096}
+                      for task in part]
+            stub.ExtendLease(queue_pb2.ExtendLeaseRequest(leases=leases))
         again = stub.Dequeue(dequeue).tasks
         self.assertTrue(500 < len(again) < len(first), (len(again), len(first)))
         self.assertEqual([task.lease_token for task in again], [task.lease_token for task in first[:len(again)]])
