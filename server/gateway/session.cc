@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "common/text/quoted.h"
@@ -33,6 +34,14 @@ constexpr absl::Duration kReceiptPause = absl::Milliseconds(5);
 bool SendsNoMore(int fd) {
   pollfd ended{.fd = fd, .events = POLLRDHUP, .revents = 0};
   return poll(&ended, 1, 0) > 0;
+}
+
+// Whether a line begins an HTTP request, or one of the binary protocols that a page can start: TLS and TURN.
+bool MayBeFromBrowser(std::string_view line) {
+  if (line.empty()) return false;
+  const auto first = static_cast<unsigned char>(line.front());
+  if (absl::ascii_isalpha(first)) return line.find(" HTTP/") != std::string_view::npos;
+  return absl::ascii_iscntrl(first) && !absl::ascii_isspace(first);
 }
 
 std::string CodeName(grpc::StatusCode code) {
@@ -181,10 +190,9 @@ void Session::Handle(std::string_view line) {
   const uint64_t lamport = fault != nullptr ? fault->lamport : request->lamport;
   const bool near = api::IsLamportNear(lamport, env_->backend->Lamport(0));
   if (near) observed_ = lamport;
-  // The lines of a client that has left still count, even after a bad one. But a web page can make a browser send an
-  // HTTP request with a line in its body, and leave. So a connection must begin with what is at least meant as JSON.
-  speaks_json_ = speaks_json_ || fault == nullptr || line.starts_with('{');
-  if (!speaks_json_) return RefuseRest(kInvalid, fault->message);
+  // The lines of a client that has left still count, even after a bad one. But a web page can make a browser send a
+  // request with a line in its body, and leave.
+  if (fault != nullptr && MayBeFromBrowser(line)) return RefuseRest(kInvalid, fault->message);
   if (fault != nullptr) return Refuse(kInvalid, fault->message);
   if (!near) return Refuse(kInvalid, "lamport_ts: is far ahead of the cluster's; use one from a reply");
 

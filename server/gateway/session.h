@@ -151,7 +151,6 @@ class Session : public std::enable_shared_from_this<Session> {
   connections::Share room_;  // of a long line
   connections::Share turn_;  // of a large one
   bool first_line_ = true;
-  bool speaks_json_ = false;
   std::deque<std::string> ahead_;  // received after buffer_, in pieces
   size_t ahead_bytes_ = 0;
   bool rest_refused_ = false;

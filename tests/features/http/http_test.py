@@ -252,14 +252,15 @@ def a_page_that_leaves_cannot_post_to_the_legacy_port(_):
 
     port = free_ports(1)
     with Cluster((1,), ("--json_port", port)) as node:
-        node.kill(1, signal.SIGSTOP)  # so both clients have left before the node can refuse their first line
-        for text in "POST / HTTP/1.1\r\nHost: a\r\n\r\n\n" + line("of a page"), "{}\n" + line("of a producer"):
+        node.kill(1, signal.SIGSTOP)  # so the clients have left before the node can refuse their first lines
+        of_pages = [first + line("of a page") for first in ("POST / HTTP/1.1\r\nHost: a\r\n\r\n\n", "\0\3\0\n")]
+        for text in *of_pages, *(first + line("of a producer") for first in ("{}\n", "\n", "hello\n")):
             with socket.create_connection(("127.0.0.1", port)) as connection:
                 connection.sendall(text.encode())
         node.kill(1, signal.SIGCONT)
-        wait_until("the producer's task is added",
-                   lambda: "of a producer" in node.run("task", "list", "--json", "--payload").stdout)
-        assert len(node.task_ids("default")) == 1
+        wait_until("the producers' tasks are added",
+                   lambda: node.run("task", "list", "--json", "--payload").stdout.count("of a producer") == 3)
+        assert len(node.task_ids("default")) == 3
 
 
 def a_page_cannot_post_to_the_grpc_port(node):
