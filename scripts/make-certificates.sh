@@ -35,7 +35,8 @@ revoke  revokes the current certificate NAME, which is node-ID or client-NAME, o
         that you moved away: copy the new DIR/ca.pem to the nodes, and they reject it within seconds
 
 Certificates are valid for 365 days (set FILA_CERTIFICATE_DAYS to change this), the authority for ten years. The script
-overwrites no key, certificate or token: to renew one, move its files away, and run the command for it again.
+overwrites no key, certificate or token: to renew one, move its files away first. Then repeat the command for a
+certificate, or run `token DIR NAME`.
 HELP
 }
 
@@ -230,7 +231,7 @@ replace_token() {
     END { exit !replaced }' "$dir/auth.toml" >"$scratch/auth" ||
     fail "$dir/auth.toml has no caller $1 with a line of \`tokens\` below its name; for a new one, give a name and permissions"
   mv "$scratch/token" "$dir/$1.token"
-  mv "$scratch/auth" "$dir/auth.toml"
+  cat "$scratch/auth" >"$dir/auth.toml"  # keeps its owner and mode, and follows a link
   echo "made $dir/$1.token, and replaced the old one in $dir/auth.toml; give that file to all nodes"
 }
 

@@ -108,7 +108,9 @@ class RealNodes(unittest.TestCase):
         cluster = self.cluster
         cluster.make("127.0.0.1")
         (cluster.pki / "app.token").rename(cluster.pki / "leaked.token")
+        (cluster.pki / "auth.toml").chmod(0o640)
         output_of(SCRIPT, "token", cluster.pki, "app")
+        self.assertEqual((cluster.pki / "auth.toml").stat().st_mode & 0o777, 0o640)
         cluster.install(1)
         wait_until("the node takes the new one", lambda: cluster.call_as("app", "enqueue", "x").returncode == 0)
         self.assertIn("UNAUTHENTICATED", cluster.call_as("leaked", "enqueue", "x").stderr)
