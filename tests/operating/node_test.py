@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """What a real node tells its operator in the log and the metrics, and how it copes with files that come and go."""
 
+import contextlib
 import json
 import pathlib
 import re
@@ -129,7 +130,9 @@ class HalfClosedHttps(unittest.TestCase):
 
 class Metrics(unittest.TestCase):
     def test_the_errors_that_alerts_watch_start_at_zero(self):
-        cluster = self.enterContext(Cluster((1,)))
+        cluster = self.enterContext(contextlib.closing(Cluster((1,))))
+        cluster.start(1)  # start_all makes calls, and one before the election would rightly be counted
+        cluster.wait_ready()
         watched = re.search(r'reason=~"([^"]+)"', (TOP / "docker/alerts.yml").read_text())[1].split("|")
         for reason in watched + ["UNAUTHENTICATED", "QUEUE_FULL"]:
             self.assertEqual(cluster.metric(1, f'fila_rejections_total{{reason="{reason}"}}'), 0, reason)
