@@ -71,15 +71,18 @@ class Procedures(unittest.TestCase):
         self.assertEqual(new.task_ids("mail"), set(moved.confirmed))
         old.shell("fila enqueue --queue other stays")
 
-    def test_tls_is_turned_on_while_producers_work(self):
+    def test_tls_and_tokens_are_turned_on_while_producers_work(self):
         cluster = self.enterContext(Cluster())
         script, pki = TOP / "scripts/make-certificates.sh", f"{cluster.folder}/pki"
         cluster.shell(f"{script} ca pki && for id in 1 2 3; do {script} node pki $id 127.0.0.1; done")
-        check, = commands("docs/operate/security.md", "Turn on TLS in a running cluster")
+        check, = commands("docs/operate/security.md", "Turn on TLS and tokens in a running cluster")
+        (cluster.folder / "token").write_text("key")
+        (cluster.folder / "auth.toml").write_text(caller("app", "key", enqueue=["*"], admin=["*"]))
+        credentials = "--tls-ca", f"{pki}/ca.pem", "--token-file", f"{cluster.folder}/token"
 
-        def restart(node, *kinds):
+        def restart(node, *kinds, flags=()):
             cluster.stop(node)
-            cluster.flags = ["--peer_tls_ca", f"{pki}/ca.pem"]
+            cluster.flags = ["--peer_tls_ca", f"{pki}/ca.pem", *flags]
             for kind in kinds:
                 cluster.flags += [f"--{kind}_cert", f"{pki}/node-{node}.pem", f"--{kind}_key", f"{pki}/node-{node}.key"]
             cluster.start(node)
@@ -92,15 +95,19 @@ class Procedures(unittest.TestCase):
             cluster.wait_ready()
             wait_until("all links are up", lambda: len(re.findall(r"^\d .* yes ", cluster.shell(check), re.M)) == 3)
             restart(1, "peer_tls", "tls")
-            with Producer(client_of(cluster, "--timeout", "1m", "--tls-ca", f"{pki}/ca.pem"), "mail", "tls") as secure:
+            with Producer(client_of(cluster, "--timeout", "1m", *credentials), "mail", "tls") as secure:
                 secure.wait_for_more()
                 plain.wait_for_more()
                 plain_clients.close()
                 for node in (2, 3):
                     restart(node, "peer_tls", "tls")
                     secure.wait_for_more()
+                for node in cluster.ids:
+                    restart(node, "peer_tls", "tls", flags=("--auth_file", cluster.folder / "auth.toml"))
+                    secure.wait_for_more()
+        self.assertIn("UNAUTHENTICATED", cluster.run("--tls-ca", f"{pki}/ca.pem", "task", "list").stderr)
         self.assertEqual(plain.errors + secure.errors, [])
-        self.assertEqual(cluster.task_ids("mail", "--tls-ca", f"{pki}/ca.pem"), set(plain.confirmed + secure.confirmed))
+        self.assertEqual(cluster.task_ids("mail", *credentials), set(plain.confirmed + secure.confirmed))
 
 
 if __name__ == "__main__":
