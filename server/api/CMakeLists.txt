@@ -4,5 +4,5 @@ fila_layer(NAME fila_api
     reflection_service.cc replier.cc schedule_service.cc server.cc snapshot_call.cc wait_call.cc entry.cc set_service.cc
     large_enqueues.cc method_table.cc broadcast_hub.cc broadcast_service.cc
     worker_calls.cc worker_service.cc stored.cc revoke_calls.cc refused_completions.cc
-    admin_failures.cc admin_find.cc allowed_queues.cc cause_tally.cc
+    admin_failures.cc admin_find.cc allowed_queues.cc find_task.cc cause_tally.cc
   LINK fila_connections fila_requests absl::cleanup absl::synchronization)

@@ -1,10 +1,9 @@
 // AdminService.GetTaskStatus and RerunTask.
-#include "server/api/admin_history.h"
-
 #include <utility>
 
 #include "common/proto/proto_time.h"
 #include "server/api/entry.h"
+#include "server/api/find_task.h"
 #include "server/api/read_call.h"
 #include "server/requests/admin_validation.h"
 #include "server/requests/bounds.h"
@@ -12,21 +11,6 @@
 
 namespace fila::api {
 namespace {
-
-absl::StatusOr<storage::v1::TaskPage> FindKept(Backend* backend, const WantedTask& wanted) {
-  storage::v1::TaskQuery query;
-  query.set_queue(wanted.queue);
-  query.add_task_ids(wanted.task_id);
-  query.set_max_tasks(1);
-  query.set_with_content(true);
-  query.mutable_history()->set_number(wanted.number);
-  query.mutable_history()->set_whole(true);
-  return backend->reads().ListTasks(query);
-}
-
-bool HasEnded(const storage::v1::TaskDetails& task) {
-  return task.state() == storage::v1::TASK_STATE_ENDED || task.state() == storage::v1::TASK_STATE_CANCELLED;
-}
 
 void FillStatus(storage::v1::TaskDetails* details, v1::GetTaskStatusResponse* response) {
   v1::Task task;
@@ -85,24 +69,6 @@ grpc::ServerUnaryReactor* RerunTask(const Arrival& arrival, const v1::RerunTaskR
 }
 
 }  // namespace
-
-absl::StatusOr<storage::v1::TaskPage> FindEvenKept(Backend* backend, const WantedTask& wanted) {
-  if (wanted.number != 0) return FindKept(backend, wanted);
-  absl::StatusOr<storage::v1::TaskPage> known = backend->reads().GetTask(wanted.queue, wanted.task_id);
-  if (!known.ok() || (!known->tasks().empty() && !HasEnded(known->tasks(0)))) return known;
-  absl::StatusOr<storage::v1::TaskPage> kept = FindKept(backend, wanted);
-  if (!kept.ok() || known->tasks().empty()) return kept;
-  // The history may have only an older task with this id.
-  const bool same = !kept->tasks().empty() && kept->tasks(0).enqueue_index() == known->tasks(0).enqueue_index() &&
-                    kept->tasks(0).enqueued_us() == known->tasks(0).enqueued_us();
-  return same ? kept : known;
-}
-
-Error NotEvenKept(Backend* backend, const std::string& queue, const std::string& task_id) {
-  const absl::StatusOr<QueueStatsPage> page = backend->reads().GetQueue(queue);
-  const bool has_history = page.ok() && !page->queues.empty() && page->queues[0].settings.keep_done_us() > 0;
-  return has_history ? TaskNotFoundOrKept(queue, task_id) : TaskNotFound(queue, task_id);
-}
 
 void AddHistoryMethods(EntryService* service) {
   const auto check = [](const v1::GetTaskStatusRequest& request, const ApiSettings&, std::string* queue) {

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/proto/proto_time.h"
-#include "server/api/admin_history.h"
+#include "server/api/find_task.h"
 #include "server/api/entry.h"
 #include "server/api/read_call.h"
 #include "server/requests/admin_validation.h"

@@ -1,7 +1,7 @@
 #include "server/api/allowed_queues.h"
 
 #include "absl/strings/cord.h"
-#include "server/api/admin_history.h"
+#include "server/api/find_task.h"
 #include "server/common/logged_view.h"
 
 namespace fila::api {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/time/clock.h"
-#include "server/api/admin_history.h"
+#include "server/api/find_task.h"
 #include "server/api/read_call.h"
 #include "server/requests/bounds.h"
 #include "server/requests/replies.h"

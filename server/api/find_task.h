@@ -1,6 +1,6 @@
 // Finds one task by its id, also in its queue's history.
-#ifndef FILA_SERVER_API_ADMIN_HISTORY_H_
-#define FILA_SERVER_API_ADMIN_HISTORY_H_
+#ifndef FILA_SERVER_API_FIND_TASK_H_
+#define FILA_SERVER_API_FIND_TASK_H_
 
 #include <cstdint>
 #include <string>
@@ -16,6 +16,12 @@ struct WantedTask {
   uint64_t number = 0;  // in the history; 0: the newest task with the id
 };
 
+// Looks only in the history.
+absl::StatusOr<storage::v1::TaskPage> FindKept(Backend* backend, const WantedTask& wanted);
+
+// Whether the task is done or cancelled.
+bool HasEnded(const storage::v1::TaskDetails& task);
+
 // As LocalReads::GetTask. The caller needs the permission `status`.
 absl::StatusOr<storage::v1::TaskPage> FindEvenKept(Backend* backend, const WantedTask& wanted);
 
@@ -24,4 +30,4 @@ Error NotEvenKept(Backend* backend, const std::string& queue, const std::string&
 
 }  // namespace fila::api
 
-#endif  // FILA_SERVER_API_ADMIN_HISTORY_H_
+#endif  // FILA_SERVER_API_FIND_TASK_H_
