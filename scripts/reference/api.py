@@ -1,4 +1,4 @@
-"""The API's page, from the comments in protos/fila/v1 and the table in server/requests/methods.cc."""
+"""The API's page, from the comments in protos/fila/v1 and the table in server/frontend/shared/access/methods.cc."""
 
 import dataclasses
 import pathlib
@@ -87,12 +87,12 @@ class Page:
         self.services, self.messages, self.enums = (
             {part.proto.name: part for file in files for part in file.children(kind)}
             for kind in ("service", "message_type", "enum_type"))
-        rows = RULE.finditer((top / "server/requests/methods.cc").read_text(encoding="utf-8"))
+        rows = RULE.finditer((top / "server/frontend/shared/access/methods.cc").read_text(encoding="utf-8"))
         self.rules = {row["method"]: row for row in rows}
         self.calls = {f"{name}.{call.name}": call
                       for name, service in self.services.items() for call in service.proto.method}
         if unmatched := sorted(self.calls.keys() ^ self.rules.keys()):
-            raise ValueError(f"the protos and server/requests/methods.cc disagree about {', '.join(unmatched)}")
+            raise ValueError(f"the protos and server/frontend/shared/access/methods.cc disagree about {', '.join(unmatched)}")
         self.headings = {*self.services, *self.messages, *self.enums, *(call.name for call in self.calls.values())}
 
     def describe(self, part: Part) -> str:

@@ -41,7 +41,7 @@ def reasons_in_server(top: pathlib.Path) -> dict[str, set[str]]:
 
 
 def http_statuses(top: pathlib.Path) -> dict[str, str]:
-    source = (top / "server/rest/translation.cc").read_text(encoding="utf-8")
+    source = (top / "server/frontend/http/api/translation.cc").read_text(encoding="utf-8")
     [statuses] = re.findall(r"kStatuses\[\] = \{([^}]*)\}", source)
     return dict(zip(CODES, re.findall(r"\d+", statuses), strict=True))
 

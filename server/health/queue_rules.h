@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "server/frontend/shared/requests/local_reads.h"
 #include "server/health/activity.h"
-#include "server/requests/local_reads.h"
 
 namespace fila::health {
 

@@ -13,11 +13,11 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "server/frontend/shared/requests/backend.h"
 #include "server/node/dates.h"
 #include "server/node/event_hub.h"
 #include "server/node/own_calls.h"
 #include "server/node/published.h"
-#include "server/requests/backend.h"
 #include "server/store/store.h"
 
 namespace fila::node {

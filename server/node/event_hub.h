@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "common/cluster/ids.h"
+#include "server/frontend/shared/requests/backend.h"
 #include "server/node/event_log.h"
 #include "server/node/kept_events.h"
-#include "server/requests/backend.h"
 
 namespace fila::node {
 

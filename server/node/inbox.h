@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "server/frontend/shared/requests/backend.h"
 #include "server/node/alarm_clock.h"
 #include "server/replica/event.h"
-#include "server/requests/backend.h"
 
 namespace fila::node {
 

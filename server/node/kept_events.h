@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/requests/backend.h"
+#include "server/frontend/shared/requests/backend.h"
 
 namespace fila::node {
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "server/frontend/shared/requests/backend.h"
 #include "server/journal/journal.h"
 #include "server/metrics/instruments.h"
 #include "server/node/applier.h"
@@ -23,7 +24,6 @@
 #include "server/node/published.h"
 #include "server/node/round_meter.h"
 #include "server/replica/replica.h"
-#include "server/requests/backend.h"
 #include "server/transport/mesh.h"
 
 namespace fila::node {

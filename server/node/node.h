@@ -21,6 +21,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "server/frontend/shared/requests/backend.h"
 #include "server/journal/journal.h"
 #include "server/metrics/instruments.h"
 #include "server/metrics/reading.h"
@@ -41,7 +42,6 @@
 #include "server/node/ticker.h"
 #include "server/node/verifier.h"
 #include "server/replica/replica.h"
-#include "server/requests/backend.h"
 #include "server/store/snapshot_file.h"
 #include "server/store/store.h"
 #include "server/transport/mesh.h"

@@ -10,7 +10,7 @@
 
 #include "absl/time/time.h"
 #include "server/common/tasks/call.h"
-#include "server/requests/backend.h"
+#include "server/frontend/shared/requests/backend.h"
 
 namespace fila::node {
 

@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
+#include "server/frontend/shared/requests/backend.h"
 #include "server/node/wall_time.h"
 #include "server/replica/replica.h"
-#include "server/requests/backend.h"
 
 namespace fila::node {
 

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "server/frontend/shared/requests/local_reads.h"
 #include "server/node/wall_time.h"
-#include "server/requests/local_reads.h"
 #include "server/store/store.h"
 
 namespace fila::node {

@@ -17,10 +17,10 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "fila/v1/cluster.pb.h"
+#include "server/frontend/shared/requests/backend.h"
 #include "server/node/job_thread.h"
 #include "server/node/own_calls.h"
 #include "server/queue/outcome.h"
-#include "server/requests/backend.h"
 #include "server/store/store.h"
 
 namespace fila::node {

@@ -8,7 +8,7 @@
 #include <tuple>
 
 #include "grpcpp/impl/codegen/proto_utils.h"
-#include "server/connections/request_parser.h"
+#include "server/frontend/shared/connections/request_parser.h"
 
 namespace fila::transport {
 

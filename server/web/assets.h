@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "server/http/message.h"
+#include "server/frontend/http/server/message.h"
 
 namespace fila::web {
 

@@ -60,7 +60,7 @@ declare namespace api {
   type Status = {leader_id: number, members: Member[], non_voters: Member[]};
   type Event = {node_id: number, name: string};
 
-  // Of /web/state and /web/day, in server/dashboard.cc.
+  // Of /web/state and /web/day, in server/filad/dashboard.cc.
   type Outage = {start: Time, seconds: number | null, leader_id: number};
   type State = {time: Time, outages: Outage[], outages_since?: Time};
   type Sample = {time: Time};

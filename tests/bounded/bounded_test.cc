@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
+#include "server/frontend/shared/requests/limits.h"
 #include "server/queue/rows/lookup.h"
 #include "server/queue/views/holds.h"
 #include "server/replica/options.h"
-#include "server/requests/limits.h"
 #include "server/schedules/ticks.h"
 #include "server/store/overlay_table.h"
 #include "tests/bounded/command_maker.h"

@@ -9,9 +9,9 @@
 
 #include "absl/strings/numbers.h"
 #include "common/text/names.h"
+#include "server/frontend/shared/requests/limits.h"
 #include "server/queue/rows/lookup.h"
 #include "server/queue/views/views.h"
-#include "server/requests/limits.h"
 #include "tests/bounded/commands.h"
 
 namespace fila::queue::testing {

@@ -2,9 +2,10 @@
 
 # The parsers whose layers would bring in gRPC, RocksDB or CLI11, which take minutes to compile.
 set(PARSERS
-  connections/client_hello.cc gateway/legacy_message.cc queue/rows/enqueue_parser.cc rest/routes.cc rest/translation.cc
-  security/auth_file.cc settings/config_file.cc settings/config_text.cc settings/node_config.cc settings/setting_kinds.cc
-  settings/setting_table.cc store/snapshot_file.cc requests/methods.cc rest/json_fields.cc rest/json_value.cc rest/payload_form.cc)
+  frontend/http/api/json_fields.cc frontend/http/api/json_value.cc frontend/http/api/payload_form.cc frontend/http/api/routes.cc
+  frontend/http/api/translation.cc frontend/legacy_json/legacy_message.cc frontend/shared/access/methods.cc
+  frontend/shared/connections/client_hello.cc queue/rows/enqueue_parser.cc security/auth_file.cc settings/config_file.cc
+  settings/config_text.cc settings/node_config.cc settings/setting_kinds.cc settings/setting_table.cc store/snapshot_file.cc)
 list(TRANSFORM PARSERS PREPEND ${CMAKE_SOURCE_DIR}/server/)
 add_library(fuzz_parsers STATIC EXCLUDE_FROM_ALL ${PARSERS})
 target_link_libraries(fuzz_parsers PUBLIC fila_flags fila_server_common fila_journal fila_schedules nlohmann_json::nlohmann_json

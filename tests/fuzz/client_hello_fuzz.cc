@@ -6,7 +6,7 @@
 
 #include "common/base/invariant.h"
 #include "common/text/names.h"
-#include "server/connections/client_hello.h"
+#include "server/frontend/shared/connections/client_hello.h"
 #include "tests/fuzz/target.h"
 #include "tests/support/client_hellos.h"
 

@@ -10,7 +10,7 @@
 #include "common/text/names.h"
 #include "google/protobuf/util/json_util.h"
 #include "google/protobuf/util/message_differencer.h"
-#include "server/rest/translation.h"
+#include "server/frontend/http/api/translation.h"
 #include "tests/fuzz/target.h"
 
 namespace fila::fuzz {

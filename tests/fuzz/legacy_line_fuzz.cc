@@ -2,7 +2,7 @@
 #include <nlohmann/json.hpp>
 
 #include "common/base/invariant.h"
-#include "server/gateway/legacy_message.h"
+#include "server/frontend/legacy_json/legacy_message.h"
 #include "tests/fuzz/target.h"
 #include "tests/support/bad_lines.h"
 

@@ -23,17 +23,17 @@ ARROWS = {
     "server/migration": {"server/journal", "server/store", *QUEUE, *SHARED, "protos"},
     "server/security": SHARED,
     "server/transport": {"server/security", *SHARED, "protos"},
-    "server/connections": SHARED,
+    "server/frontend/shared/connections": SHARED,
     "server/schedules": {*SHARED, "protos"},
-    "server/requests": {"server/connections", "server/schedules", "server/security", *SHARED, "protos"},
-    "server/api": {"server/requests", "server/connections", "server/schedules", "server/security", *SHARED, "protos"},
-    "server/gateway": {"server/requests", "server/connections", "server/security", *SHARED, "protos"},
+    "server/frontend/shared": {"server/frontend/shared/connections", "server/schedules", "server/security", *SHARED, "protos"},
+    "server/frontend/grpc": {"server/frontend/shared", "server/frontend/shared/connections", "server/schedules", "server/security", *SHARED, "protos"},
+    "server/frontend/legacy_json": {"server/frontend/shared", "server/frontend/shared/connections", "server/security", *SHARED, "protos"},
     "server/settings": SHARED,
     "server/health": {*SHARED, "protos"},
     "server/metrics": {*SHARED, "protos"},
-    "server/http": {"server/connections", "server/security", *SHARED},
-    "server/rest": {"server/requests", "server/connections", "server/http", "server/security", *SHARED, "protos"},
-    "server/web": {"server/http", *SHARED},
+    "server/frontend/http/server": {"server/frontend/shared/connections", "server/security", *SHARED},
+    "server/frontend/http/api": {"server/frontend/shared", "server/frontend/shared/connections", "server/frontend/http/server", "server/security", *SHARED, "protos"},
+    "server/web": {"server/frontend/http/server", *SHARED},
     "server/node": {"server/health", "server/migration", "server/replica", "server/journal", "server/schedules", "server/store", *QUEUE, *SHARED, "protos"},
     "client/cpp/include": {"protos"},
     "client/cpp/base": BELOW_THE_LIBRARY,
@@ -54,17 +54,17 @@ ARROWS = {
 }
 # Single headers that a folder can include as well, such as the interfaces between node, api and transport.
 INTERFACES = {
-    "server/node": {"server/metrics/instruments.h", "server/metrics/queue_choice.h", "server/metrics/reading.h", "server/metrics/stalls.h", "server/metrics/task_rates.h", "server/metrics/task_times.h", "server/requests/backend.h", "server/transport/mesh.h", "server/transport/peer_events.h",
-                    "server/requests/local_reads.h", "server/transport/state_copy.h"},
-    "server/health": {"server/requests/local_reads.h"},
+    "server/node": {"server/metrics/instruments.h", "server/metrics/queue_choice.h", "server/metrics/reading.h", "server/metrics/stalls.h", "server/metrics/task_rates.h", "server/metrics/task_times.h", "server/frontend/shared/requests/backend.h", "server/transport/mesh.h", "server/transport/peer_events.h",
+                    "server/frontend/shared/requests/local_reads.h", "server/transport/state_copy.h"},
+    "server/health": {"server/frontend/shared/requests/local_reads.h"},
     # The handshake refuses nodes whose rules are too old. Requests of unchecked callers have the clients' limits.
-    "server/transport": {"server/queue/apply_version.h", "server/connections/request_parser.h"},
+    "server/transport": {"server/queue/apply_version.h", "server/frontend/shared/connections/request_parser.h"},
     # An imported task keeps the id that it was posted with.
     "client/cli/queues": {"client/cli/post/webhook.h"},
     # `fila apply` checks a file by the nodes' own rules.
-    "client/cli/settings": {"server/requests/queue_changes.h", "server/requests/schedule_plan.h"},
+    "client/cli/settings": {"server/frontend/shared/requests/queue_changes.h", "server/frontend/shared/requests/schedule_plan.h"},
     # A row's options are spelled as in the HTTP API. Delayed rows keep their order as imported tasks do.
-    "client/cli/outbox": {"server/requests/enqueue_plan.h", "server/rest/json_fields.h", "client/cli/queues/due_order.h"},
+    "client/cli/outbox": {"server/frontend/shared/requests/enqueue_plan.h", "server/frontend/http/api/json_fields.h", "client/cli/queues/due_order.h"},
     # `fila inspect` and `fila cluster snapshot --data-dir` read a stopped node's disk.
     "client/cli/cluster": {
         "server/journal/data_directory.h", "server/journal/journal.h", "server/store/live_store.h",
@@ -76,20 +76,20 @@ INTERFACES = {
 PURE = ("server/algorithms/", "server/replica/", "server/queue/")
 # Where a library's headers can be included. These libraries are slow to compile or belong to one layer.
 LIBRARIES = {
-    r"grpcpp/|grpc/|.*\.grpc\.pb\.h": ("server/api/", "server/requests/errors.", "server/transport/", "server/security/credentials.", "server/connections/stream_meter.cc", "server/connections/request_parser.cc", "server/rest/call.", "server/rest/rest_api.cc", "server/grpc_threads.cc", "server/grpc_message_limit.cc", "common/base/library_log.cc", "client/"),
+    r"grpcpp/|grpc/|.*\.grpc\.pb\.h": ("server/frontend/grpc/", "server/frontend/shared/requests/errors.", "server/transport/", "server/security/credentials.", "server/frontend/shared/connections/stream_meter.cc", "server/frontend/shared/connections/request_parser.cc", "server/frontend/http/api/call.", "server/frontend/http/api/rest_api.cc", "server/filad/grpc_threads.cc", "server/filad/grpc_message_limit.cc", "common/base/library_log.cc", "client/"),
     r"rocksdb/": ("server/store/",),
     r"glog/": ("server/common/log.h",),
     r"isa-l": ("server/common/consensus/crc32c.cc",),
     r"CLI/": ("server/settings/flags.cc", "client/"),
     r"toml\+\+/": ("server/settings/config_file.cc", "server/security/auth_file.cc", "client/cli/settings/keys.cc", "client/cli/settings/settings_file.cc"),
     r"openssl/": ("server/security/", "client/cpp/cluster/security.cc", "client/cli/post/webhook.cc", "client/cli/post/http_tls.cc",
-                  "server/http/tls_stream.h", "server/web/assets.cc"),
+                  "server/frontend/http/server/tls_stream.h", "server/web/assets.cc"),
     r"curl/|brotli/|zlib\.h|zstd\.h": ("client/cli/post/",),
     r"utf8\.h": ("common/text/",),
     r"libpq": ("client/cli/outbox/database.cc",),
-    r"nlohmann/": ("client/", "server/gateway/legacy_message.cc", "server/connections/stream_meter.cc", "server/dashboard.cc", "server/rest/openapi.cc", "server/rest/json_value.cc"),
-    r"boost/": ("server/http/", "server/gateway/gateway.cc", "server/gateway/session.", "server/gateway/text_dequeue."),
-    r"systemd/": ("server/service_reporter.cc",),
+    r"nlohmann/": ("client/", "server/frontend/legacy_json/legacy_message.cc", "server/frontend/shared/connections/stream_meter.cc", "server/filad/dashboard.cc", "server/frontend/http/api/openapi.cc", "server/frontend/http/api/json_value.cc"),
+    r"boost/": ("server/frontend/http/server/", "server/frontend/legacy_json/gateway.cc", "server/frontend/legacy_json/session.", "server/frontend/legacy_json/text_dequeue."),
+    r"systemd/": ("server/filad/service_reporter.cc",),
     r"prometheus/": ("server/metrics/text.cc",),
 }
 IMPURE = re.compile(
@@ -162,8 +162,8 @@ def libraries_in_their_place(tree):
 def grpc_internals_in_one_place(tree):
     for path, lines in sources(tree, "common/", "server/", "client/"):
         for number, line in enumerate(lines, 1):
-            if "grpc::internal" in without_comment(line) and not path.startswith("server/api/method_table."):
-                yield f"{path}:{number}: grpc::internal belongs in server/api/method_table (ADR 24)"
+            if "grpc::internal" in without_comment(line) and not path.startswith("server/frontend/grpc/core/method_table."):
+                yield f"{path}:{number}: grpc::internal belongs in server/frontend/grpc/core/method_table (ADR 24)"
 
 
 def task_states_in_one_place(tree):

@@ -10,5 +10,5 @@ set_source_files_properties(server/settings/settings_test.cc client/cpp/worker_p
 file(GLOB ALGORITHM_TESTS ${CMAKE_CURRENT_SOURCE_DIR}/server/algorithms/*_test.cc)
 set_source_files_properties(${ALGORITHM_TESTS} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # This one includes the entry, whose names the other tests of the API use for their own helpers.
-set_source_files_properties(server/api/api_entry_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(server/frontend/grpc/api_entry_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 fila_compile_quickly(unit_tests)

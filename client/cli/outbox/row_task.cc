@@ -9,8 +9,8 @@
 #include "client/cpp/base/failure.h"
 #include "common/proto/proto_time.h"
 #include "common/text/names.h"
-#include "server/requests/enqueue_plan.h"
-#include "server/rest/json_fields.h"
+#include "server/frontend/http/api/json_fields.h"
+#include "server/frontend/shared/requests/enqueue_plan.h"
 
 namespace fila::cli {
 namespace {

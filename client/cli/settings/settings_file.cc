@@ -17,8 +17,8 @@
 #include "client/cli/base/arguments.h"
 #include "common/proto/proto_time.h"
 #include "common/text/text_file.h"
-#include "server/requests/queue_changes.h"
-#include "server/requests/schedule_plan.h"
+#include "server/frontend/shared/requests/queue_changes.h"
+#include "server/frontend/shared/requests/schedule_plan.h"
 
 namespace fila::cli {
 namespace {

@@ -75,7 +75,7 @@ class TaskPicker {
   std::vector<Candidate> FindInOrder(const CachedQueue& queue, size_t tasks_max);
   void FindReturned(const CachedQueue& queue, size_t tasks_max, std::vector<Candidate>* found);
   void FindInLine(const CachedQueue& queue, size_t tasks_max, std::vector<Candidate>* found);
-  // A legacy worker can only take text, so it passes over other tasks (server/gateway/text_dequeue.h).
+  // A legacy worker can only take text, so it passes over other tasks (server/frontend/legacy_json/text_dequeue.h).
   std::vector<Candidate> FindText(CachedQueue* queue, const storage::v1::LeaseCommand& command,
                                   storage::v1::LeaseOutcome* outcome);
   std::vector<Candidate> FindNamed(const CachedQueue& queue, const storage::v1::LeaseCommand& command);

@@ -16,7 +16,7 @@
 #include "absl/strings/strip.h"
 #include "google/protobuf/struct.pb.h"
 #include "google/protobuf/util/json_util.h"
-#include "server/rest/routes.h"
+#include "server/frontend/http/api/routes.h"
 #include "tests/chaos/mix/http_client.h"
 
 namespace fila::chaos {

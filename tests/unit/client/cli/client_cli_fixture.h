@@ -17,7 +17,7 @@
 
 #include "client/cli/base/command.h"
 #include "nlohmann/json.hpp"
-#include "server/requests/bounds.h"
+#include "server/frontend/shared/requests/bounds.h"
 #include "tests/unit/client/cpp/client_helper.h"
 
 namespace fila::cli {

@@ -3,9 +3,9 @@
 #include <cstdint>
 
 #include "absl/time/clock.h"
-#include "server/requests/admin_validation.h"
-#include "server/requests/enqueue_plan.h"
-#include "server/requests/validation.h"
+#include "server/frontend/shared/requests/admin_validation.h"
+#include "server/frontend/shared/requests/enqueue_plan.h"
+#include "server/frontend/shared/requests/validation.h"
 
 namespace fila::testing {
 namespace {

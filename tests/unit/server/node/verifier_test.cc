@@ -13,7 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "server/queue/rows/rows.h"
-#include "tests/unit/server/api/api_fake_backend.h"
+#include "tests/unit/server/frontend/grpc/api_fake_backend.h"
 
 namespace fila::node {
 namespace {

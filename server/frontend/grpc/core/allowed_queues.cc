@@ -1,0 +1,44 @@
+#include "server/frontend/grpc/core/allowed_queues.h"
+
+#include "absl/strings/cord.h"
+#include "server/common/logged_view.h"
+#include "server/frontend/grpc/core/find_task.h"
+
+namespace fila::api {
+namespace {
+
+constexpr uint32_t kQueuesPerStep = 250;
+constexpr size_t kSearchedQueuesMax = 100'000;
+
+}  // namespace
+
+std::vector<QueueStats> AllowedQueues::Next() {
+  absl::StatusOr<QueueStatsPage> page = backend_->reads().ListQueueCounts(from_, kQueuesPerStep);
+  from_ = page.ok() ? page->next : std::string(page.status().GetPayload(kQueueAfterUnreadable).value_or(absl::Cord()));
+  seen_ += page.ok() ? page->queues.size() : 1;
+  has_more_ = !from_.empty() && seen_ < kSearchedQueuesMax;
+  left_out_ = left_out_ || !page.ok() || (!from_.empty() && !has_more_);
+  if (!page.ok()) return {};
+  if (index_ == 0) index_ = page->index;
+  std::erase_if(page->queues, [this](const QueueStats& queue) { return permit_.Check(queue.queue).has_value(); });
+  return std::move(page->queues);
+}
+
+storage::v1::TaskPage AllowedQueues::ListTasks(const storage::v1::TaskQuery& query) {
+  if (permit_.Check(query.queue()).has_value()) return {};
+  return OrNothing(backend_->reads().ListTasks(query));
+}
+
+storage::v1::TaskPage AllowedQueues::FindTask(const QueueStats& queue, const std::string& task_id) {
+  if (permit_.Check(queue.queue).has_value()) return {};
+  if (queue.kept == 0) return OrNothing(backend_->reads().GetTask(queue.queue, task_id));
+  return OrNothing(FindEvenKept(backend_, {.queue = queue.queue, .task_id = task_id}));
+}
+
+storage::v1::TaskPage AllowedQueues::OrNothing(absl::StatusOr<storage::v1::TaskPage> page) {
+  if (page.ok()) return *std::move(page);
+  left_out_ = left_out_ || !absl::IsNotFound(page.status());  // a queue that was just deleted has no tasks
+  return {};
+}
+
+}  // namespace fila::api

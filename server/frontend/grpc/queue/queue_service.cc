@@ -1,0 +1,91 @@
+// fila.v1.QueueService.
+#include <utility>
+
+#include "absl/time/clock.h"
+#include "server/frontend/grpc/core/entry.h"
+#include "server/frontend/grpc/queue/complete_call.h"
+#include "server/frontend/grpc/queue/consume_call.h"
+#include "server/frontend/grpc/queue/dequeue_call.h"
+#include "server/frontend/grpc/queue/enqueue_stream_call.h"
+#include "server/frontend/grpc/queue/wait_call.h"
+#include "server/frontend/grpc/queue/worker_calls.h"
+#include "server/frontend/shared/requests/bounds.h"
+#include "server/frontend/shared/requests/replies.h"
+#include "server/frontend/shared/requests/validation.h"
+
+namespace fila::api {
+namespace {
+
+grpc::ServerUnaryReactor* Enqueue(const Arrival& arrival, const v1::EnqueueRequest&, EnqueuePlan&& plan,
+                                  v1::EnqueueResponse* response) {
+  auto answer = [response,
+                 task_id = std::move(plan.task_ids.front())](const storage::v1::CommandResult& result) mutable {
+    if (!result.has_enqueue()) return ToGrpcStatus(Unreadable());
+    const auto error = FillReceipt(result.enqueue(), std::move(task_id), response->mutable_receipt());
+    return error ? ToGrpcStatus(*error) : grpc::Status::OK;
+  };
+  return StartCommand(arrival, CommandClass::kNewWork, std::move(plan.command), std::move(answer));
+}
+
+grpc::ServerUnaryReactor* EnqueueBatch(const Arrival& arrival, const v1::EnqueueBatchRequest&, EnqueuePlan&& plan,
+                                       v1::EnqueueBatchResponse* response) {
+  if (plan.command.empty()) {  // every task was refused
+    FillBatch(std::move(plan), {}, response);
+    return FinishAtOnce(arrival.context, arrival.env->backend, arrival.lamport, grpc::Status::OK);
+  }
+  std::string command = std::exchange(plan.command, {});
+  auto answer = [response, plan = std::move(plan)](const storage::v1::CommandResult& result) mutable {
+    if (!result.has_enqueue()) return ToGrpcStatus(Unreadable());
+    const std::optional<Error> error = FillBatch(std::move(plan), result.enqueue(), response);
+    return error ? ToGrpcStatus(*error) : grpc::Status::OK;
+  };
+  return StartCommand(arrival, CommandClass::kNewWork, std::move(command), std::move(answer));
+}
+
+// Ack, Nack and ExtendLease. Returns one status per lease.
+template <typename Request, typename Response>
+grpc::ServerUnaryReactor* UpdateLeases(const Arrival& arrival, const Request& request, std::string&& command,
+                                       Response* response) {
+  if constexpr (requires { request.worker_id(); }) {
+    HearWorker(arrival, request);
+  } else {
+    HearWorker(arrival, request.queue(), request.leases(0));
+  }
+  return StartCommand(arrival, CommandClass::kFollowUp, std::move(command), [&request, response](const auto& result) {
+    return FillLeaseUpdate(request, result.update(), response) ? grpc::Status::OK : ToGrpcStatus(Unreadable());
+  });
+}
+
+Refusal PlanNamedExtend(const v1::ExtendLeaseRequest& request, const ApiSettings& settings, std::string* command) {
+  if (Refusal r = CheckName(request.worker_id(), kWorkerIdBytesMax, "worker_id", "WORKER_ID_INVALID")) return r;
+  return PlanExtend(request, settings, command);
+}
+
+// For the plans that need the wall clock.
+template <auto kPlan, typename Request>
+Refusal PlanNow(const Request& request, const ApiSettings& settings, EnqueuePlan* plan) {
+  return kPlan(request, settings, absl::Now(), plan);
+}
+
+}  // namespace
+
+void AddQueueMethods(EntryService* service) {
+  service->Unary("Enqueue", &PlanNow<&PlanEnqueue>, &Enqueue);
+  service->Unary("EnqueueBatch", &PlanNow<&PlanEnqueueBatch>, &EnqueueBatch);
+  service->BidiStream<EnqueueStreamCall, v1::EnqueueStreamResponse>("EnqueueStream");
+  service->Unary("Dequeue", &PlanDequeue, &DequeueCall::Start);
+  service->BidiStream<ConsumeCall, v1::ConsumeResponse>("Consume");
+  service->Unary("Ack", &PlanAck, &UpdateLeases<v1::AckRequest, v1::AckResponse>);
+  service->Unary("Nack", &PlanNack, &UpdateLeases<v1::NackRequest, v1::NackResponse>);
+  service->Unary("ExtendLease", &PlanNamedExtend, &UpdateLeases<v1::ExtendLeaseRequest, v1::ExtendLeaseResponse>);
+  const std::function complete = [refused = std::make_shared<RefusedCompletions>()](
+                                     const Arrival& arrival, const v1::CompleteAndEnqueueRequest& request,
+                                     CompletionPlan&& plan, v1::CompleteAndEnqueueResponse* response) {
+    return StartCompletion(arrival, request, std::move(plan), response, refused.get());
+  };
+  service->Unary("CompleteAndEnqueue", &PlanCompletion, complete);
+  service->Unary("WaitTask", &PlanWait, &WaitCall::Start);
+  AddRevokeMethods(service);
+}
+
+}  // namespace fila::api

@@ -1,0 +1,44 @@
+// Translates between HTTP with JSON and the messages of the gRPC methods, by protobuf's JSON rules. Pure.
+#ifndef FILA_SERVER_FRONTEND_HTTP_API_TRANSLATION_H_
+#define FILA_SERVER_FRONTEND_HTTP_API_TRANSLATION_H_
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "google/protobuf/message.h"
+#include "google/rpc/status.pb.h"
+#include "server/frontend/http/api/payload_form.h"
+#include "server/frontend/http/api/routes.h"
+#include "server/frontend/http/server/message.h"
+
+namespace fila::rest {
+
+using MessagePtr = std::unique_ptr<google::protobuf::Message>;
+
+const google::protobuf::MethodDescriptor& MethodOf(const Route& route);
+
+// Whether the method can wait for something to happen, such as a dequeue.
+bool Waits(const google::protobuf::MethodDescriptor& method);
+
+// An empty message of this type.
+MessagePtr NewMessage(const google::protobuf::Descriptor* type);
+
+// Reads the fields from the body, the query and the path. INVALID_ARGUMENT: the message names the field, but not its
+// value, which can be a secret. Sets `form` if the query asks for one.
+absl::StatusOr<MessagePtr> ReadRequest(const Match& match, std::string_view query, const std::string& body,
+                                       PayloadForm* form = nullptr);
+
+// With the names of the protos, and with fields that have their default value.
+std::string ToJson(const google::protobuf::Message& message, PayloadForm form = PayloadForm::kBase64);
+
+// The HTTP status for a gRPC status code.
+int HttpStatus(int code);
+
+// The error as JSON, with Retry-After if it says when a retry helps.
+http::Response ErrorResponse(const google::rpc::Status& error);
+
+}  // namespace fila::rest
+
+#endif  // FILA_SERVER_FRONTEND_HTTP_API_TRANSLATION_H_
