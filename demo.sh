@@ -264,7 +264,7 @@ step_3() {
 
 step_4() {
   explain "The leader is killed with -9 while a producer goes on. The others notice the broken connection, elect node 2" \
-    "(server/replica/election.cc), and no request fails; nobody tells the client of another node."
+    "(server/replica/core/election.cc), and no request fails; nobody tells the client of another node."
   need_cluster
   start_producer steady
   run "kill -9 \$(cat $data/3.pid)"
@@ -278,7 +278,7 @@ step_4() {
   must_print '^without node 3$'
   must_print '^ack sent$'
   explain "Node 3 comes back. It catches up with what it missed, asks for the lead, and takes over when the leader has" \
-    "finished what was under way (server/replica/handover.cc). No request fails over it either."
+    "finished what was under way (server/replica/core/handover.cc). No request fails over it either."
   mark
   start_again
   must_log 3 'handover_asked leader=2'
@@ -547,7 +547,7 @@ step_10() {
   run 'fila status'
   must_print '^ *4 .* joining '
   explain "Entries in the log make them voters, one at a time, so that every old majority overlaps every new one" \
-    "(server/replica/membership.cc). Node 5 is now the highest voter, and takes over."
+    "(server/replica/core/membership.cc). Node 5 is now the highest voter, and takes over."
   run 'fila cluster add-member 4 5'
   must_print '^voters: 1, 2, 3, 4, 5$'
   for id in 4 5; do must_log_anywhere "configuration_committed .* voters=[0-9,]+,$id\$"; done

@@ -9,7 +9,7 @@
 #include "server/frontend/shared/requests/errors.h"
 #include "server/frontend/shared/workers/worker_census.h"
 #include "server/metrics/text.h"
-#include "server/node/clock.h"
+#include "server/node/base/clock.h"
 
 namespace fila {
 namespace {

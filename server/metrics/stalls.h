@@ -1,4 +1,4 @@
-// Work that stands still although nothing fails, as server/node/stall_survey.h finds it. Plain values.
+// Work that stands still although nothing fails, as server/node/reads/stall_survey.h finds it. Plain values.
 #ifndef FILA_SERVER_METRICS_STALLS_H_
 #define FILA_SERVER_METRICS_STALLS_H_
 

@@ -20,7 +20,7 @@
 #include "server/queue/views/views.h"
 #include "server/store/live_store.h"
 #include "server/store/raw_store.h"
-#include "server/store/read_failure.h"
+#include "server/store/rocks/read_failure.h"
 
 namespace fila::migration {
 namespace {

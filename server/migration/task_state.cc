@@ -11,7 +11,7 @@
 #include "server/queue/rows/row_bytes.h"
 #include "server/store/format_version.h"
 #include "server/store/raw_store.h"
-#include "server/store/read_failure.h"
+#include "server/store/rocks/read_failure.h"
 
 namespace fila::migration {
 namespace {

@@ -9,8 +9,8 @@
 #include "common/cluster/fitness.h"
 #include "common/text/quoted.h"
 #include "server/common/log.h"
-#include "server/node/clock.h"
-#include "server/node/fault.h"
+#include "server/node/base/clock.h"
+#include "server/node/base/fault.h"
 
 namespace fila::node {
 namespace {

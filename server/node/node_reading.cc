@@ -5,9 +5,9 @@
 
 #include "common/proto/proto_time.h"
 #include "server/health/verdict.h"
-#include "server/node/clock.h"
+#include "server/node/base/clock.h"
 #include "server/node/node.h"
-#include "server/node/stall_survey.h"
+#include "server/node/reads/stall_survey.h"
 
 namespace fila::node {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "common/text/quoted.h"
 #include "server/common/log.h"
-#include "server/node/fault.h"
+#include "server/node/base/fault.h"
 #include "server/node/node.h"
 
 namespace fila::node {

@@ -1,12 +1,16 @@
 fila_layer(NAME fila_replica
-  SOURCES applying.cc candidate.cc configuration.cc configurations.cc core.cc durability.cc election.cc fetch.cc
-    follower.cc formation.cc handover.cc heartbeats.cc journal_reads.cc leader.cc log.cc staging.cc state_copy.cc status.cc
-    time_sync.cc traffic.cc wire.cc
-    calls/admission.cc calls/batches.cc calls/call_table.cc calls/dequeues.cc calls/forwarding.cc calls/reads.cc
-    calls/write_section.cc calls/sending_away.cc calls/task_supply.cc
-    links/links.cc links/mailboxes.cc links/routing.cc
-    damaged_state.cc member_change.cc membership.cc voters.cc
-    calls/heavy_calls.cc address_book.cc introductions.cc advice.cc guard_actions.cc recovery.cc state_copier.cc view.cc
+  SOURCES
+    damaged_state.cc
+    calls/admission.cc calls/batches.cc calls/call_table.cc calls/dequeues.cc calls/forwarding.cc calls/heavy_calls.cc
+    calls/reads.cc calls/sending_away.cc calls/task_supply.cc calls/write_section.cc
+    core/applying.cc core/candidate.cc core/configuration.cc core/core.cc core/durability.cc core/election.cc
+    core/fetch.cc core/follower.cc core/formation.cc core/guard_actions.cc core/handover.cc core/heartbeats.cc
+    core/introductions.cc core/journal_reads.cc core/leader.cc core/member_change.cc core/membership.cc core/recovery.cc
+    core/staging.cc core/state_copier.cc core/state_copy.cc core/traffic.cc core/view.cc
     divergence/disk_claims.cc divergence/evidence.cc divergence/guard.cc divergence/recovery_plan.cc
     divergence/verdicts.cc divergence/witness.cc
+    links/links.cc links/mailboxes.cc links/routing.cc
+    log/configurations.cc log/log.cc log/voters.cc log/wire.cc
+    state/address_book.cc state/time_sync.cc
+    status/advice.cc status/status.cc
   LINK fila_algorithms fila_queue)

@@ -2,7 +2,7 @@
 //
 // Ticks follow the leader's wall clock, because people mean that one. So leaders whose clocks differ can disagree about
 // when a tick is due, but not about whether it was done: the state machine decides that
-// (server/queue/machine/schedules.cc).
+// (server/queue/machine/operations/schedules.cc).
 #ifndef FILA_SERVER_SCHEDULES_TICKS_H_
 #define FILA_SERVER_SCHEDULES_TICKS_H_
 

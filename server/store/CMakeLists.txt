@@ -1,6 +1,10 @@
 fila_layer(NAME fila_store
-  SOURCES digest.cc layered_table.cc live_store.cc rocks_options.cc rocks_status.cc rocks_store.cc row_buffer.cc snapshot_file.cc snapshot_table.cc
-          spill.cc state_copy.cc raw_store.cc rocks_open.cc overlay_table.cc state_ahead.cc file_check.cc garbage.cc rocks_errors.cc
-          table_guard.cc manifest_guard.cc gaps.cc file_kinds.cc reserve.cc root_share.cc
+  SOURCES
+    digest.cc live_store.cc raw_store.cc rocks_store.cc snapshot_file.cc state_ahead.cc state_copy.cc
+    rocks/file_check.cc rocks/file_kinds.cc rocks/garbage.cc rocks/manifest_guard.cc rocks/reserve.cc
+    rocks/rocks_errors.cc rocks/rocks_open.cc rocks/rocks_options.cc rocks/rocks_status.cc rocks/root_share.cc
+    rocks/table_guard.cc
+    tables/gaps.cc tables/layered_table.cc tables/overlay_table.cc tables/row_buffer.cc tables/snapshot_table.cc
+    tables/spill.cc
   LINK fila_server_common fila_queue RocksDB::rocksdb-shared absl::btree absl::flat_hash_map absl::status absl::statusor
        absl::strings glog::glog)

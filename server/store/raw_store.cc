@@ -3,12 +3,12 @@
 #include <utility>
 
 #include "server/queue/rows/row_bytes.h"
-#include "server/store/read_failure.h"
-#include "server/store/rocks_open.h"
-#include "server/store/rocks_options.h"
-#include "server/store/rocks_slice.h"
-#include "server/store/rocks_status.h"
-#include "server/store/snapshot_table.h"
+#include "server/store/rocks/read_failure.h"
+#include "server/store/rocks/rocks_open.h"
+#include "server/store/rocks/rocks_options.h"
+#include "server/store/rocks/rocks_slice.h"
+#include "server/store/rocks/rocks_status.h"
+#include "server/store/tables/snapshot_table.h"
 
 namespace fila::store {
 namespace {

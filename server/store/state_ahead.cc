@@ -9,10 +9,10 @@
 #include "server/common/consensus/crc32c.h"
 #include "server/queue/rows/row_bytes.h"
 #include "server/store/chunk_reader.h"
-#include "server/store/overlay_table.h"
-#include "server/store/read_failure.h"
-#include "server/store/snapshot_table.h"
+#include "server/store/rocks/read_failure.h"
 #include "server/store/state_reader.h"
+#include "server/store/tables/overlay_table.h"
+#include "server/store/tables/snapshot_table.h"
 
 namespace fila::store {
 namespace {

@@ -15,14 +15,14 @@
 #include "server/store/chunk_reader.h"
 #include "server/store/format_version.h"
 #include "server/store/raw_store.h"
-#include "server/store/read_failure.h"
-#include "server/store/rocks_options.h"
-#include "server/store/rocks_slice.h"
-#include "server/store/rocks_status.h"
-#include "server/store/rocks_version.h"
-#include "server/store/snapshot_table.h"
-#include "server/store/spill.h"
+#include "server/store/rocks/read_failure.h"
+#include "server/store/rocks/rocks_options.h"
+#include "server/store/rocks/rocks_slice.h"
+#include "server/store/rocks/rocks_status.h"
+#include "server/store/rocks/rocks_version.h"
 #include "server/store/state_reader.h"
+#include "server/store/tables/snapshot_table.h"
+#include "server/store/tables/spill.h"
 
 namespace fila::store {
 namespace {

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "rocksdb/db.h"
-#include "server/store/damage.h"
+#include "server/store/rocks/damage.h"
 #include "server/store/state_copy.h"
 
 namespace fila::store {

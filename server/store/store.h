@@ -21,7 +21,7 @@
 #include "server/queue/rows/table.h"
 #include "server/queue/rules/holdings.h"
 #include "server/queue/views/views.h"
-#include "server/store/damage.h"
+#include "server/store/rocks/damage.h"
 #include "server/store/state_copy.h"
 
 namespace fila::store {

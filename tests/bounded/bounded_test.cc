@@ -16,7 +16,7 @@
 #include "server/queue/views/holds.h"
 #include "server/replica/options.h"
 #include "server/schedules/ticks.h"
-#include "server/store/overlay_table.h"
+#include "server/store/tables/overlay_table.h"
 #include "tests/bounded/command_maker.h"
 #include "tests/bounded/every_view.h"
 
@@ -29,7 +29,7 @@ using google::protobuf::FieldDescriptor;
 constexpr int kSmall = 3000;
 // The large state may cost twice as much, and this much more: it is chance where a scan meets deleted rows.
 constexpr Work kChance = {.rows = 3000, .bytes = 300'000};
-// A view passes about this many deleted rows before it gives way (server/store/layered_table.cc).
+// A view passes about this many deleted rows before it gives way (server/store/tables/layered_table.cc).
 constexpr uint64_t kViewChanceRows = 10'000;
 // Ending the order of groups scans their names. A drained state has 100 left, far apart, and the first scan passes
 // about 128 deleted rows beside each. The small state has too few deleted rows for that.

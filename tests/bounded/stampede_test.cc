@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "server/queue/views/views.h"
-#include "server/store/overlay_table.h"
+#include "server/store/tables/overlay_table.h"
 #include "tests/bounded/commands.h"
 #include "tests/bounded/every_view.h"
 #include "tests/bounded/states.h"

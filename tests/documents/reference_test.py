@@ -15,7 +15,7 @@ from harness import PROGRAMS, TOP, Failed, run
 from reference import api, errors, log
 
 ERRORS = "server/frontend/shared/requests/errors.cc"
-ELECTION = "server/replica/election.cc"
+ELECTION = "server/replica/core/election.cc"
 # Changes that a generator must refuse: the generator, a file, its old and new text, and a part of the complaint.
 GAPS = {
     "ANewReason": (errors, ERRORS, '"QUEUE_FULL"', '"QUEUE_CROWDED"', "no advice for QUEUE_CROWDED"),

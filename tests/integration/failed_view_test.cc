@@ -11,8 +11,8 @@
 
 #include "absl/strings/str_split.h"
 #include "rocksdb/db.h"
-#include "server/store/rocks_options.h"
-#include "server/store/rocks_version.h"
+#include "server/store/rocks/rocks_options.h"
+#include "server/store/rocks/rocks_version.h"
 #include "tests/integration/cluster.h"
 #include "tests/support/http_get.h"
 

@@ -1,6 +1,6 @@
 // Preloaded into a node: lets time pass at once, as if its machine had slept. The file CLOCK_STEPS_FILE holds the
-// seconds so far, as a native 64-bit number. They are added to both clocks of server/node/clock.h, and to no other, so
-// the timed waits of gRPC and the kernel still agree with each other.
+// seconds so far, as a native 64-bit number. They are added to both clocks of server/node/base/clock.h, and to no
+// other, so the timed waits of gRPC and the kernel still agree with each other.
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>

@@ -226,7 +226,7 @@ class Node {
   // A single reader answers one request at a time.
   void StartRead();
   void FinishRead();
-  // Does what server/node/ticker.cc does.
+  // Does what server/node/clocks/ticker.cc does.
   void Tick();
   void ReleaseJournal();
   // Copies another node's task state: BeginCopy sends the request, TakeCopy runs when it arrives there, and FinishCopy

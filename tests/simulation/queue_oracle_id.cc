@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "server/queue/machine/repeats.h"
+#include "server/queue/machine/state/repeats.h"
 #include "tests/simulation/queue_oracle.h"
 
 namespace fila::sim {

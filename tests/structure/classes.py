@@ -8,7 +8,7 @@ METHODS_MAX = 70
 # The classes that are larger, by file and name. Lower a ceiling when its class shrinks; add none.
 CEILINGS = {
     ("server/replica/calls/client_calls.h", "ClientCalls"): 101,
-    ("server/replica/core.h", "Replica::Impl"): 234,
+    ("server/replica/core/core.h", "Replica::Impl"): 234,
 }
 
 NOT_CODE = re.compile(r"""//.*|/\*[\s\S]*?\*/|^\#(?:.*\\\n)*.*|R"(\w*)\([\s\S]*?\)\1"|"(?:[^"\\\n]|\\.)*"

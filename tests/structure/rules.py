@@ -55,7 +55,7 @@ ARROWS = {
 # Single headers that a folder can include as well, such as the interfaces between node, api and transport.
 INTERFACES = {
     "server/node": {"server/metrics/instruments.h", "server/metrics/queue_choice.h", "server/metrics/reading.h", "server/metrics/stalls.h", "server/metrics/task_rates.h", "server/metrics/task_times.h", "server/frontend/shared/requests/backend.h", "server/transport/mesh.h", "server/transport/peer_events.h",
-                    "server/frontend/shared/requests/local_reads.h", "server/transport/state_copy.h"},
+                    "server/frontend/shared/requests/local_reads.h", "server/transport/services/state_copy.h"},
     "server/health": {"server/frontend/shared/requests/local_reads.h"},
     # The handshake refuses nodes whose rules are too old. Requests of unchecked callers have the clients' limits.
     "server/transport": {"server/queue/apply_version.h", "server/frontend/shared/connections/request_parser.h"},
@@ -68,9 +68,9 @@ INTERFACES = {
     # `fila inspect` and `fila cluster snapshot --data-dir` read a stopped node's disk.
     "client/cli/cluster": {
         "server/journal/data_directory.h", "server/journal/journal.h", "server/store/live_store.h",
-        "server/store/store.h", "server/store/overlay_table.h", "server/store/snapshot_file.h",
+        "server/store/store.h", "server/store/tables/overlay_table.h", "server/store/snapshot_file.h",
         "server/queue/rows/table.h", "server/queue/machine/task_machine.h", "server/queue/views/views.h",
-        "server/store/read_failure.h"},
+        "server/store/rocks/read_failure.h"},
 }
 # Folders with pure code: its results depend only on its arguments.
 PURE = ("server/algorithms/", "server/replica/", "server/queue/")

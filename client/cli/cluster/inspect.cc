@@ -12,8 +12,8 @@
 #include "nlohmann/json.hpp"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/views/views.h"
-#include "server/store/overlay_table.h"
-#include "server/store/read_failure.h"
+#include "server/store/rocks/read_failure.h"
+#include "server/store/tables/overlay_table.h"
 
 namespace fila::cli {
 namespace {

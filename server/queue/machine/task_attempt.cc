@@ -1,6 +1,6 @@
 // Rule 18: attempts end, tasks die after too many, and redrives bring them back.
 #include "common/base/invariant.h"
-#include "server/queue/machine/task_events.h"
+#include "server/queue/machine/state/task_events.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/content.h"

@@ -5,7 +5,7 @@
 
 #include "common/base/invariant.h"
 #include "common/text/cut_text.h"
-#include "server/queue/machine/task_events.h"
+#include "server/queue/machine/state/task_events.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/attempts.h"
 #include "server/queue/rows/cluster_span.h"

@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/replica/calls/client_calls.h"
-#include "server/replica/wire.h"
+#include "server/replica/log/wire.h"
 
 namespace fila::replica {
 namespace {

@@ -11,15 +11,15 @@
 #include "common/cluster/lineage.h"
 #include "fila/peer/v1/peer.pb.h"
 #include "server/common/consensus/record.h"
-#include "server/replica/core_state.h"
-#include "server/replica/disk_tracker.h"
 #include "server/replica/divergence/recovery_plan.h"
 #include "server/replica/divergence/verdicts.h"
 #include "server/replica/links/links.h"
-#include "server/replica/log.h"
+#include "server/replica/log/disk_tracker.h"
+#include "server/replica/log/log.h"
+#include "server/replica/log/voters.h"
+#include "server/replica/state/core_state.h"
+#include "server/replica/state/time_sync.h"
 #include "server/replica/step_context.h"
-#include "server/replica/time_sync.h"
-#include "server/replica/voters.h"
 
 namespace fila::replica {
 

@@ -4,7 +4,7 @@
 
 #include "server/common/consensus/disk_claim_proto.h"
 #include "server/replica/divergence/disk_claims.h"
-#include "server/replica/wire.h"
+#include "server/replica/log/wire.h"
 
 namespace fila::replica {
 

@@ -10,7 +10,7 @@
 #include "fila/peer/v1/peer.pb.h"
 #include "server/common/consensus/record.h"
 #include "server/replica/links/links.h"
-#include "server/replica/voters.h"
+#include "server/replica/log/voters.h"
 
 namespace fila::replica {
 

@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/common/consensus/crc32c.h"
-#include "server/node/storage.h"
+#include "server/node/storage/storage.h"
 #include "server/queue/rows/row_bytes.h"
 #include "server/store/raw_store.h"
 #include "server/store/snapshot_file.h"

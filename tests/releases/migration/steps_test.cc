@@ -18,7 +18,7 @@
 #include "server/journal/format.h"
 #include "server/journal/journal.h"
 #include "server/migration/task_state.h"
-#include "server/node/state_transfer.h"
+#include "server/node/storage/state_transfer.h"
 #include "server/queue/rows/map_table.h"
 #include "server/store/format_version.h"
 #include "server/store/raw_store.h"

@@ -1,4 +1,4 @@
-// What the services can read of a node's own task state. server/node/store_reads.h implements it.
+// What the services can read of a node's own task state. server/node/reads/store_reads.h implements it.
 #ifndef FILA_SERVER_FRONTEND_SHARED_REQUESTS_LOCAL_READS_H_
 #define FILA_SERVER_FRONTEND_SHARED_REQUESTS_LOCAL_READS_H_
 

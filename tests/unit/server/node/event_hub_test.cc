@@ -1,5 +1,5 @@
 // How a node's events reach its watchers.
-#include "server/node/event_hub.h"
+#include "server/node/events/event_hub.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "server/node/event_recorder.h"
+#include "server/node/events/event_recorder.h"
 
 namespace fila::node {
 namespace {

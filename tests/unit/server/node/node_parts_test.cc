@@ -12,13 +12,13 @@
 #include <utility>
 #include <vector>
 
-#include "server/node/applier.h"
-#include "server/node/clock.h"
-#include "server/node/housekeeper.h"
-#include "server/node/inbox.h"
-#include "server/node/job_thread.h"
-#include "server/node/published.h"
+#include "server/node/base/clock.h"
+#include "server/node/base/job_thread.h"
+#include "server/node/base/published.h"
+#include "server/node/loop/inbox.h"
 #include "server/node/standby_watch.h"
+#include "server/node/storage/applier.h"
+#include "server/node/storage/housekeeper.h"
 
 namespace fila::node {
 namespace {

@@ -16,7 +16,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "fila/storage/v1/command.pb.h"
-#include "server/node/storage.h"
+#include "server/node/storage/storage.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/map_table.h"
 #include "tests/unit/server/queue/machine_helper.h"

@@ -1,5 +1,5 @@
 // How the rounds of the loop are measured.
-#include "server/node/round_meter.h"
+#include "server/node/loop/round_meter.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Copies one node's task state to another, over a real stream and onto a real disk.
-#include "server/node/state_transfer.h"
+#include "server/node/storage/state_transfer.h"
 
 #include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
@@ -24,8 +24,8 @@
 #include "absl/time/time.h"
 #include "client/cli/base/command.h"
 #include "fila/peer/v1/state.grpc.pb.h"
-#include "server/node/clock.h"
-#include "server/node/storage.h"
+#include "server/node/base/clock.h"
+#include "server/node/storage/storage.h"
 #include "server/transport/server_settings.h"
 #include "tests/unit/server/queue/machine_helper.h"
 

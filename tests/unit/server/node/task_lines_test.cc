@@ -1,5 +1,5 @@
 // Which events about single tasks are published, and how the others are counted.
-#include "server/node/task_lines.h"
+#include "server/node/events/task_lines.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // What a repair concludes from comparisons that some nodes are too slow for.
-#include "server/node/verifier.h"
+#include "server/node/storage/verifier.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "common/proto/proto_time.h"
-#include "server/node/clock_agreement.h"
-#include "server/node/dates.h"
+#include "server/node/base/dates.h"
+#include "server/node/clocks/clock_agreement.h"
 #include "server/queue/views/clock_views.h"
 #include "tests/unit/server/queue/machine_fixture.h"
 

@@ -9,11 +9,11 @@
 #include <string>
 
 #include "rocksdb/db.h"
-#include "server/store/layered_table.h"
-#include "server/store/rocks_options.h"
-#include "server/store/rocks_version.h"
-#include "server/store/snapshot_table.h"
-#include "server/store/spill.h"
+#include "server/store/rocks/rocks_options.h"
+#include "server/store/rocks/rocks_version.h"
+#include "server/store/tables/layered_table.h"
+#include "server/store/tables/snapshot_table.h"
+#include "server/store/tables/spill.h"
 
 namespace fila::queue::testing {
 

@@ -1,4 +1,4 @@
-#include "server/replica/address_book.h"
+#include "server/replica/state/address_book.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
-#include "server/replica/configurations.h"
+#include "server/replica/log/configurations.h"
 
 #include "gtest/gtest.h"
-#include "server/replica/voters.h"
+#include "server/replica/log/voters.h"
 
 namespace fila::replica {
 namespace {

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/replica/log/wire.h"
 #include "server/replica/replica.h"
-#include "server/replica/wire.h"
 
 namespace fila::replica {
 namespace {

@@ -14,12 +14,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "server/queue/rows/rows.h"
-#include "server/store/manifest_guard.h"
-#include "server/store/rocks_errors.h"
-#include "server/store/rocks_options.h"
-#include "server/store/rocks_status.h"
-#include "server/store/rocks_version.h"
-#include "server/store/spill.h"
+#include "server/store/rocks/manifest_guard.h"
+#include "server/store/rocks/rocks_errors.h"
+#include "server/store/rocks/rocks_options.h"
+#include "server/store/rocks/rocks_status.h"
+#include "server/store/rocks/rocks_version.h"
+#include "server/store/tables/spill.h"
 
 namespace fila::store {
 namespace {

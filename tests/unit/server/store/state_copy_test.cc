@@ -11,7 +11,7 @@
 
 #include "rocksdb/db.h"
 #include "server/queue/rows/rows.h"
-#include "server/store/rocks_version.h"
+#include "server/store/rocks/rocks_version.h"
 #include "server/store/store.h"
 #include "tests/unit/server/queue/machine_helper.h"
 

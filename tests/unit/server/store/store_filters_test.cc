@@ -9,10 +9,10 @@
 
 #include "rocksdb/perf_context.h"
 #include "rocksdb/slice_transform.h"
-#include "server/store/layered_table.h"
-#include "server/store/rocks_options.h"
-#include "server/store/rocks_version.h"
-#include "server/store/spill.h"
+#include "server/store/rocks/rocks_options.h"
+#include "server/store/rocks/rocks_version.h"
+#include "server/store/tables/layered_table.h"
+#include "server/store/tables/spill.h"
 
 namespace fila::store {
 namespace {

@@ -22,11 +22,11 @@
 #include <vector>
 
 #include "rocksdb/db.h"
-#include "server/node/store_reads.h"
+#include "server/node/reads/store_reads.h"
 #include "server/queue/rows/map_table.h"
-#include "server/store/manifest_guard.h"
-#include "server/store/rocks_options.h"
-#include "server/store/rocks_version.h"
+#include "server/store/rocks/manifest_guard.h"
+#include "server/store/rocks/rocks_options.h"
+#include "server/store/rocks/rocks_version.h"
 #include "tests/unit/server/queue/machine_helper.h"
 
 namespace fila::store {

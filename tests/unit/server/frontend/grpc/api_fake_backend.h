@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "server/frontend/shared/requests/backend.h"
-#include "server/node/event_hub.h"
+#include "server/node/events/event_hub.h"
 
 namespace fila::api {
 

@@ -9,7 +9,7 @@
 #include "server/common/features.h"
 #include "server/frontend/shared/requests/bounds.h"
 #include "server/frontend/shared/requests/validation.h"
-#include "server/node/published.h"
+#include "server/node/base/published.h"
 #include "server/queue/apply_version.h"
 #include "server/replica/replica.h"
 

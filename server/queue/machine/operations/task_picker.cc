@@ -1,0 +1,163 @@
+#include "server/queue/machine/operations/task_picker.h"
+
+#include <algorithm>
+
+#include "common/base/invariant.h"
+#include "common/text/names.h"
+#include "server/queue/rows/content.h"
+#include "server/queue/rows/lookup.h"
+#include "server/queue/rules/rotation.h"
+
+namespace fila::queue {
+namespace {
+
+// The limit for one dequeue, no matter how many its command names.
+constexpr int kNamedTasksMax = 1000;
+
+bool IsText(const Table& table, uint32_t queue, const TaskRow& row) {
+  std::string key;
+  std::string bytes;
+  return IsUtf8(ReadContent(FindContent(table, queue, row, &key, &bytes), [](auto, auto) {}));
+}
+
+}  // namespace
+
+std::vector<Candidate> TaskPicker::Pick(CachedQueue* queue, const storage::v1::LeaseCommand& command, size_t tasks_max,
+                                        storage::v1::LeaseOutcome* outcome) {
+  const uint64_t turn_before = queue->row.next_turn;
+  const uint64_t blocked_before = queue->row.suspect_search.blocked;
+  const bool text_only = command.text_only() && entry_.version >= kApplyVersionOfTextLeases;
+  std::vector<Candidate> ready =
+      text_only ? FindText(queue, command, outcome) : FindForWorker(queue, command.worker_id(), tasks_max);
+  // If it stopped at the limit for parking and waking lanes, or for passing suspects, the leader must try again.
+  if (queue->row.next_turn - turn_before >= kParkingsMax || queue->row.suspect_search.blocked != blocked_before) {
+    outcome->set_queue(command.queue());
+  }
+  return ready;
+}
+
+std::vector<Candidate> TaskPicker::FindReady(CachedQueue* queue, size_t tasks_max) {
+  std::vector<Candidate> found = queue->row.laned == 0 ? FindPlain(*queue, tasks_max) : FindByTurn(queue, tasks_max);
+  for (Candidate& task : found) {
+    if (!task.task_bytes.empty()) continue;
+    const bool known = ledger_.Get(TaskKey(queue->row.number, task.task_id, &key_), &task.task_bytes);
+    FILA_INVARIANT(known, "a returned row outlived its task");
+  }
+  return found;
+}
+
+std::vector<Candidate> TaskPicker::FindPlain(const CachedQueue& queue, size_t tasks_max) {
+  RotationRow rotation = queue.row.rotation;
+  if (rotation.tasks == 0) return FindInOrder(queue, tasks_max);
+  const uint64_t in_order = queue.row.plain_ready() - rotation.tasks;
+  const uint64_t share =
+      std::max((tasks_max + (rotation.rests ? 0 : 1)) / 2, tasks_max - std::min(tasks_max, in_order));
+  std::vector<RotatingTask> rotating = ReadRotation(ledger_.table(), queue.row.number, rotation, share);
+  std::vector<Candidate> others = FindInOrder(queue, tasks_max - rotating.size());
+  rotation.tasks = rotating.size();
+  std::vector<Candidate> found;
+  for (auto other = others.begin(); found.size() < tasks_max;) {
+    rotation.rests = IsTurnOf(rotation, tasks_max - found.size());
+    if (rotation.rests) {
+      RotatingTask& task = rotating[rotating.size() - rotation.tasks--];
+      found.push_back({.sequence = task.sequence, .task_id = std::move(task.task_id)});
+    } else {
+      found.push_back(std::move(*other++));
+    }
+  }
+  return found;
+}
+
+std::vector<Candidate> TaskPicker::FindInOrder(const CachedQueue& queue, size_t tasks_max) {
+  std::vector<Candidate> found;
+  FindReturned(queue, tasks_max, &found);
+  // Returned tasks before the head of the line come first. Only the rest can come from the line.
+  const auto before = static_cast<size_t>(
+      std::count_if(found.begin(), found.end(), [&](const Candidate& task) { return task.sequence < queue.row.head; }));
+  if (before < tasks_max) FindInLine(queue, tasks_max - before, &found);
+  std::sort(found.begin(), found.end(), [](const auto& a, const auto& b) { return a.sequence < b.sequence; });
+  FILA_INVARIANT(found.size() >= tasks_max, "a queue has fewer ready tasks than it counts");
+  found.resize(tasks_max);
+  return found;
+}
+
+void TaskPicker::FindReturned(const CachedQueue& queue, size_t tasks_max, std::vector<Candidate>* found) {
+  const size_t returned_max = std::min(tasks_max, static_cast<size_t>(queue.row.returned));
+  if (returned_max == 0) return;
+  SequenceKey(RowKind::kReturned, queue.row.number, queue.row.returned_from, &key_);
+  SequenceKey(RowKind::kReturned, queue.row.number, kNoSequence, &end_key_);
+  ledger_.Scan(key_, end_key_, [&](auto key, auto value) {
+    found->push_back({SequenceOf(key), false, std::string(value), {}, {}});
+    return found->size() < returned_max;
+  });
+}
+
+void TaskPicker::FindInLine(const CachedQueue& queue, size_t tasks_max, std::vector<Candidate>* found) {
+  size_t left = std::min(tasks_max, static_cast<size_t>(queue.row.in_line()));
+  if (left == 0) return;
+  SequenceKey(RowKind::kLine, queue.row.number, queue.row.head, &key_);
+  SequenceKey(RowKind::kLine, queue.row.number, kNoSequence, &end_key_);
+  ledger_.Scan(key_, end_key_, [&](auto key, auto value) {
+    RowReader reader(value);
+    Candidate& task = found->emplace_back();
+    task.sequence = SequenceOf(key);
+    task.from_line = true;
+    task.task_id = reader.String();
+    task.task_bytes = reader.String();
+    if (entry_.results == Results::kWanted) task.content = reader.rest();
+    return --left > 0;
+  });
+}
+
+std::vector<Candidate> TaskPicker::FindText(CachedQueue* queue, const storage::v1::LeaseCommand& command,
+                                            storage::v1::LeaseOutcome* outcome) {
+  const bool named = !command.task_ids().empty();
+  std::vector<Candidate> found = named ? FindNamed(*queue, command) : FindForWorker(queue, command.worker_id(), 1);
+  if (found.empty() ? !named : IsText(ledger_.table(), queue->row.number, DecodeTask(found.front().task_bytes))) {
+    return found;
+  }
+  outcome->set_passed_over(true);
+  ready_hints_.Note(*queue);  // or the leader would take the queue for empty
+  return {};
+}
+
+std::vector<Candidate> TaskPicker::FindNamed(const CachedQueue& queue, const storage::v1::LeaseCommand& command) {
+  if (rules_.AllowedFor(queue, command.worker_id()) == Allowed::kNothing) return {};
+  for (int i = 0; i < std::min(command.task_ids_size(), kNamedTasksMax); ++i) {
+    TaskRow row;
+    if (!states_.Find(queue, command.task_ids(i), &row) || row.state != TaskState::kReady) continue;
+    const bool suspect = row.suspicion != Suspicion::kNone;
+    if (suspect ? WaitsAsSuspect(queue, row, command.worker_id()) : WaitsForItsGroup(queue, row)) continue;
+    Candidate task{.sequence = row.sequence,
+                   .from_line = row.in_line && row.token == 0,
+                   .task_id = command.task_ids(i),
+                   .out_of_turn = true};
+    Encode(row, &task.task_bytes);
+    return {task};
+  }
+  return {};
+}
+
+bool TaskPicker::WaitsAsSuspect(const CachedQueue& queue, const TaskRow& row, std::string_view worker_id) {
+  return rules_.AllowedFor(queue, worker_id) != Allowed::kAll || !rules_.HasRoomForSuspect(queue, row.lane) ||
+         (NeedsWholeWorker(queue, row) && holdings_.HoldsAny(queue.row.number, worker_id));
+}
+
+// In an ordered group, no task passes another.
+bool TaskPicker::WaitsForItsGroup(const CachedQueue& queue, const TaskRow& row) {
+  if (row.lane == 0) return false;
+  std::string bytes;
+  const LaneRow lane = rules_.ReadLane(row.lane, &bytes);
+  if (rules_.RoomInGroup(queue, row.lane, lane) == uint64_t{0}) return true;
+  if (!rules_.IsOrdered(queue, lane)) return false;
+  if (rules_.LaneAhead(lane) != 0) return true;
+  if (lane.rotation.tasks > 0) {
+    return ReadRotation(ledger_.table(), row.lane, lane.rotation, 1).front().sequence != row.sequence;
+  }
+  lane_heads_.Trim();
+  LaneHeads::Cursor cursor{.lane = row.lane, .ready = lane.ready, .ready_from = lane.ready_from};
+  const std::optional<LaneHeads::Row> first = lane_heads_.Next(&cursor, 1);
+  return !first.has_value() || first->sequence != row.sequence;
+}
+
+}  // namespace fila::queue

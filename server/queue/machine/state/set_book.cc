@@ -1,0 +1,222 @@
+#include "server/queue/machine/state/set_book.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/invariant.h"
+#include "server/queue/rows/cluster_span.h"
+#include "server/queue/rows/content.h"
+#include "server/queue/rows/enqueue_parser.h"
+#include "server/queue/rows/hash.h"
+#include "server/queue/rows/lookup.h"
+
+namespace fila::queue {
+namespace {
+
+using storage::v1::SetState;
+
+// Tasks have due rows of the same kind, under their sequence numbers, which never get this high.
+std::string_view LookKey(const SetState& set, std::string* key) {
+  return DueKey(RowKind::kExpiryDue, set.look_us(), set.number() | uint64_t{1} << 63, key);
+}
+
+// The due row stays where it is, and Look moves it. That saves each member two writes.
+void NoteActivity(int64_t now_us, SetState* set) {
+  if (set->closed()) return;
+  set->set_forget_us(set->inner_sets() > 0 ? 0 : Later(now_us, std::max<int64_t>(set->abandon_after_us(), 1)));
+}
+
+// Leaves out what depends on the call, or on the node that took it.
+uint64_t DefinitionHash(storage::v1::SetDefinition definition, uint32_t apply_version) {
+  if (apply_version >= kApplyVersionOfTraces) {  // an older build hashes them as unknown fields
+    definition.mutable_follow_up()->mutable_tasks(0)->clear_traceparent();
+    definition.mutable_follow_up()->mutable_tasks(0)->clear_tracestate();
+  }
+  definition.mutable_follow_up()->clear_call();
+  definition.mutable_follow_up()->clear_dedup_window_us();
+  definition.mutable_follow_up()->clear_max_attempts();
+  return Hash64(definition.SerializeAsString(), 0);
+}
+
+}  // namespace
+
+void SetBook::HoldParent(SetState* set) {
+  if (set->parent_number() == 0 || set->holds_parent() || entry_.version < kApplyVersionOfHeldParents) return;
+  SetState parent;
+  if (entry_.Planted(PlantedBug::kParentAbandoned) || !FindByNumber(set->parent_number(), &parent)) return;
+  set->set_holds_parent(true);
+  parent.set_inner_sets(parent.inner_sets() + 1);
+  NoteActivity(entry_.now_us, &parent);
+  Put(parent);
+}
+
+void SetBook::ReleaseParent(SetState* set) {
+  SetState parent;
+  if (!set->holds_parent() || !FindByNumber(set->parent_number(), &parent)) return;
+  set->set_holds_parent(false);
+  parent.set_inner_sets(parent.inner_sets() - 1);
+  NoteActivity(entry_.now_us, &parent);
+  if (parent.look_us() == 0) PlanLook(&parent);
+  Put(parent);
+}
+
+uint64_t SetBook::Join(SetState* set) {
+  set->set_pending(set->pending() + 1);
+  NoteActivity(entry_.now_us, set);
+  HoldParent(set);
+  Put(*set);
+  return set->number();
+}
+
+bool SetBook::Leave(uint64_t number, LeaseEnd end) {
+  if (number == 0) return false;
+  SetState set;
+  if (!FindByNumber(number, &set)) return false;
+  FILA_INVARIANT(set.pending() > 0, "a set has more members than it counts");
+  set.set_pending(set.pending() - 1);
+  if (end == LeaseEnd::kAcked) {
+    set.set_done(set.done() + 1);
+  } else {
+    set.set_failed(set.failed() + 1);
+  }
+  NoteActivity(entry_.now_us, &set);
+  HoldParent(&set);
+  Put(set);
+  if (set.pending() == 0 && (set.closed() || entry_.Planted(PlantedBug::kFollowUpTooEarly))) {
+    emptied_.push_back(set.name());
+  }
+  return set.count_redriven();
+}
+
+uint64_t SetBook::Rejoin(uint64_t number) {
+  SetState set;
+  if (!FindByNumber(number, &set) || set.finished() || entry_.Planted(PlantedBug::kRedrivenNotCounted)) return 0;
+  set.set_failed(set.failed() - 1);
+  return Join(&set);
+}
+
+bool SetBook::FindByNumber(uint64_t number, SetState* set) {
+  const std::string name = FindSetName(ledger_.table(), number);
+  if (name.empty()) return false;
+  const bool known = Find(name, set);
+  FILA_INVARIANT(known, "a set's number outlived it");
+  return true;
+}
+
+void SetBook::Look(std::string_view name) {
+  SetState set;
+  const bool known = Find(name, &set);
+  FILA_INVARIANT(known, "a due row outlived its set");
+  if (set.forget_us() != 0 && set.forget_us() <= entry_.now_us) return Forget(&set);
+  PlanLook(&set);
+  Put(set);
+}
+
+// Its members keep its number, which no other set gets.
+void SetBook::Forget(SetState* set) {
+  set->set_forget_us(0);
+  PlanLook(set);
+  ledger_.Delete(SetKey(set->name(), &key_));
+  ledger_.Delete(SetNumberKey(RowKind::kSetNumber, set->number(), &key_));
+  if (set->finished()) return;
+  ledger_.Delete(SetNumberKey(RowKind::kFollowUp, set->number(), &key_));
+  ReleaseParent(set);
+  Leave(set->parent_number(), LeaseEnd::kCancelled);
+}
+
+void SetBook::PlanLook(SetState* set) {
+  if (set->look_us() != 0) ledger_.Delete(LookKey(*set, &key_));
+  set->set_look_us(set->forget_us());
+  if (set->look_us() == 0) return;
+  ledger_.Put(LookKey(*set, &key_), Encoded(TaskName{kNoQueue, set->name()}, &value_));
+  meta_.expiry_due_us = std::min(meta_.expiry_due_us, set->look_us());
+}
+
+bool SetBook::Find(std::string_view name, SetState* set) {
+  return ledger_.Get(SetKey(name, &key_), &value_) && set->ParseFromString(value_);
+}
+
+uint64_t SetBook::RequiredSet(std::string_view name) {
+  if (name.empty() || entry_.version != kApplyVersionOfOutsiders) return 0;
+  SetState set;
+  return FindUnfinished(name, &set) ? set.number() : 0;
+}
+
+void SetBook::Put(const SetState& set) {
+  std::ignore = set.SerializeToString(&value_);
+  ledger_.Put(SetKey(set.name(), &key_), value_);
+}
+
+bool SetBook::FindUnfinished(std::string_view name, SetState* set) { return Find(name, set) && !set->finished(); }
+
+void SetBook::Open(const storage::v1::ChangeSetCommand& command, storage::v1::SetOutcome* outcome) {
+  const storage::v1::SetDefinition& definition = command.open();
+  if (definition.follow_up().tasks_size() != 1) return outcome->clear_status();
+  const uint64_t hash = DefinitionHash(definition, entry_.version);
+  SetState* set = outcome->mutable_set();
+  if (Find(command.name(), set)) {
+    if (set->definition_hash() != hash) return outcome->set_status(storage::v1::SET_STATUS_DIFFERENT);
+    if (set->parent_number() == 0 || entry_.version < kApplyVersionOfHeldParents) return;
+    // Success would tell the caller that the set with that name waits for this one.
+    SetState parent;
+    if (!Find(set->parent(), &parent)) return outcome->set_status(storage::v1::SET_STATUS_PARENT_NOT_OPEN);
+    if (parent.number() != set->parent_number()) outcome->set_status(storage::v1::SET_STATUS_OTHER_PARENT);
+    return;
+  }
+  if (entry_.version >= kApplyVersionOfComposedSets) {
+    if (const std::string& name = definition.follow_up().tasks(0).set(); !name.empty()) {
+      SetState parent;
+      if (!FindUnfinished(name, &parent)) return outcome->set_status(storage::v1::SET_STATUS_PARENT_NOT_OPEN);
+      set->set_parent(name);
+      set->set_parent_number(Join(&parent));
+    }
+    set->set_count_redriven(definition.count_redriven());
+  }
+  set->set_name(command.name());
+  set->set_number(meta_.next_token++);
+  set->set_queue(definition.follow_up().queue());
+  set->set_task_id(absl::StrCat("set:", set->name(), ":", set->number()));
+  set->set_abandon_after_us(definition.abandon_after_us());
+  set->set_definition_hash(hash);
+  NoteActivity(entry_.now_us, set);
+  PlanLook(set);
+  HoldParent(set);
+  Put(*set);
+  PutFollowUp(*set, definition.follow_up());
+}
+
+void SetBook::Close(SetState* set) {
+  set->set_closed(true);
+  set->set_forget_us(0);
+  PlanLook(set);
+  HoldParent(set);
+}
+
+void SetBook::Finish(SetState* set) {
+  ReleaseParent(set);
+  set->set_finished(true);
+  set->set_forget_us(Later(entry_.now_us, kFinishedSetKeptUs));
+  PlanLook(set);
+}
+
+void SetBook::PutFollowUp(const SetState& set, storage::v1::EnqueueCommand follow_up) {
+  storage::v1::TaskToAdd* task = follow_up.mutable_tasks(0);
+  std::vector<HeaderView> headers;
+  for (const storage::v1::Header& header : task->headers()) {
+    if (std::ranges::count(kSetHeaders, header.name()) == 0) headers.push_back({header.name(), header.value()});
+  }
+  value_.clear();
+  AppendContent({}, headers, task->payload(), &value_);
+  ledger_.Put(SetNumberKey(RowKind::kFollowUp, set.number(), &key_), value_);
+  const uint64_t content_bytes = ContentBytes({}, headers, task->payload());
+  task->clear_headers();
+  task->clear_payload();
+  follow_up.clear_call();
+  value_.clear();
+  Encode(SetNumberRow{.name = set.name(), .content_bytes = content_bytes, .follow_up = follow_up.SerializeAsString()},
+         &value_);
+  ledger_.Put(SetNumberKey(RowKind::kSetNumber, set.number(), &key_), value_);
+}
+
+}  // namespace fila::queue

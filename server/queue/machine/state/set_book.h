@@ -1,0 +1,78 @@
+// Keeps the sets and counts their members (docs/internals/task-rules.md, Sets). Their commands are in task_set.cc.
+//
+// A set inside another is a member of it from the moment it is opened, and hands that on to its follow-up task. The
+// outer set must exist first, so there are no cycles. Finishing a set ends no member, so nothing cascades.
+// The outer set is not abandoned before the inner one has finished or is gone.
+//
+// One small command can finish a thousand sets. So the content of a follow-up task is written when its set is opened,
+// and the task refers to that row.
+#ifndef FILA_SERVER_QUEUE_MACHINE_STATE_SET_BOOK_H_
+#define FILA_SERVER_QUEUE_MACHINE_STATE_SET_BOOK_H_
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "fila/storage/v1/command.pb.h"
+#include "server/queue/machine/state/applied_entry.h"
+
+namespace fila::queue {
+
+// How long a set keeps its name after it has finished.
+inline constexpr int64_t kFinishedSetKeptUs = 600'000'000;
+// What a set tells its follow-up task: its name, and how many members are done and have failed.
+inline constexpr std::array<std::string_view, 3> kSetHeaders = {"fila-set", "fila-set-done", "fila-set-failed"};
+
+// Where a function takes the number of a set, that can be 0, or the set can be gone. Not thread-safe.
+class SetBook {
+ public:
+  SetBook(const AppliedEntry& entry, Ledger& ledger, MetaRow& meta) : entry_(entry), ledger_(ledger), meta_(meta) {}
+
+  bool Find(std::string_view name, storage::v1::SetState* set);
+  bool FindUnfinished(std::string_view name, storage::v1::SetState* set);
+  // The number of the set, if a duplicate that names it must be its member; else 0. Only apply version 8 asks that.
+  uint64_t RequiredSet(std::string_view name);
+  void Put(const storage::v1::SetState& set);
+
+  // Opens a set, or compares the definition with that of the set which has the name.
+  void Open(const storage::v1::ChangeSetCommand& command, storage::v1::SetOutcome* outcome);
+  // These two leave it to the caller to store the set. Finish it once its follow-up task is added.
+  void Close(storage::v1::SetState* set);
+  void Finish(storage::v1::SetState* set);
+  // If it has not finished, it fails as a member of its parent.
+  void Forget(storage::v1::SetState* set);
+  // Forgets the set if its time has come.
+  void Look(std::string_view name);
+
+  // Counts a new member, and returns the set's number.
+  uint64_t Join(storage::v1::SetState* set);
+  // Counts a member as done if it was acked, else as failed. Returns whether a redrive would make it count again.
+  bool Leave(uint64_t number, LeaseEnd end);
+  // Counts a failed member as pending again. Returns the set's number, or 0 if it no longer waits.
+  uint64_t Rejoin(uint64_t number);
+  // The closed sets whose last member has left since the last call.
+  std::vector<std::string> TakeEmptied() { return std::exchange(emptied_, {}); }
+
+ private:
+  bool FindByNumber(uint64_t number, storage::v1::SetState* set);
+  // Moves the set's due row to its `forget_us`.
+  void PlanLook(storage::v1::SetState* set);
+  // Call these before a set that has changed is stored: one that has not finished, or one that just has.
+  void HoldParent(storage::v1::SetState* set);
+  void ReleaseParent(storage::v1::SetState* set);
+  void PutFollowUp(const storage::v1::SetState& set, storage::v1::EnqueueCommand follow_up);
+
+  const AppliedEntry& entry_;
+  Ledger& ledger_;
+  MetaRow& meta_;
+  std::vector<std::string> emptied_;
+  std::string key_;
+  std::string value_;
+};
+
+}  // namespace fila::queue
+
+#endif  // FILA_SERVER_QUEUE_MACHINE_STATE_SET_BOOK_H_
