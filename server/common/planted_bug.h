@@ -1,5 +1,5 @@
 // Deliberate bugs that check whether the tests catch them. These are the ones that can't be planted from outside;
-// tests/simulation/sabotage.h has the others. Only the simulator's own build of the core contains them.
+// tests/simulation/base/sabotage.h has the others. Only the simulator's own build of the core contains them.
 #ifndef FILA_SERVER_COMMON_PLANTED_BUG_H_
 #define FILA_SERVER_COMMON_PLANTED_BUG_H_
 

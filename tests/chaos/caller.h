@@ -14,7 +14,7 @@
 #include "tests/chaos/ledger.h"
 #include "tests/chaos/promises.h"
 #include "tests/integration/cluster.h"
-#include "tests/simulation/random.h"
+#include "tests/simulation/base/random.h"
 
 namespace fila::chaos {
 

@@ -8,7 +8,7 @@
 
 #include "absl/time/time.h"
 #include "tests/chaos/fragile_cluster.h"
-#include "tests/simulation/random.h"
+#include "tests/simulation/base/random.h"
 
 namespace fila::chaos {
 

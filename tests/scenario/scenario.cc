@@ -13,9 +13,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "tests/simulation/clients.h"
-#include "tests/simulation/violation.h"
-#include "tests/simulation/world.h"
+#include "tests/simulation/actors/clients.h"
+#include "tests/simulation/base/violation.h"
+#include "tests/simulation/world/world.h"
 
 namespace fila::sim {
 namespace {

@@ -10,12 +10,18 @@ target_link_libraries(fila_planted_replica PUBLIC fila_algorithms fila_planted_q
 
 # The simulator is a library, so that the scenarios run in the same world.
 add_library(fila_simulator STATIC
-  clients.cc disk.cc history.cc log_model.cc nemesis.cc network.cc node.cc profile.cc progress.cc protocol_checks.cc
-  queue_oracle.cc queue_oracle_operate.cc queue_oracle_schedule.cc recovery.cc restore.cc run.cc seeds.cc trace.cc workload.cc world.cc
-  queue_oracle_attempt.cc queue_oracle_order.cc queue_oracle_redrive.cc queue_oracle_set.cc replay.cc workload_set.cc
-  queue_oracle_temporary.cc hold_check.cc group_model.cc queue_oracle_group.cc queue_oracle_id.cc queue_oracle_replace.cc workload_control.cc
-  disk_budget.cc mistakes.cc node_disks.cc wrong_node_checks.cc resizer.cc voter_checks.cc queue_oracle_turn.cc site.cc
-  narrow_links.cc)
+  run.cc seeds.cc
+  actors/clients.cc actors/disk_budget.cc actors/mistakes.cc actors/nemesis.cc actors/progress.cc actors/resizer.cc
+  actors/restore.cc actors/workload.cc actors/workload_control.cc actors/workload_set.cc
+  base/trace.cc
+  checks/history.cc checks/hold_check.cc checks/log_model.cc checks/protocol_checks.cc checks/recovery.cc
+  checks/voter_checks.cc checks/wrong_node_checks.cc
+  oracle/group_model.cc oracle/queue_oracle.cc oracle/queue_oracle_attempt.cc oracle/queue_oracle_group.cc
+  oracle/queue_oracle_id.cc oracle/queue_oracle_operate.cc oracle/queue_oracle_order.cc oracle/queue_oracle_redrive.cc
+  oracle/queue_oracle_replace.cc oracle/queue_oracle_schedule.cc oracle/queue_oracle_set.cc
+  oracle/queue_oracle_temporary.cc oracle/queue_oracle_turn.cc oracle/replay.cc
+  world/disk.cc world/narrow_links.cc world/network.cc world/node.cc world/node_disks.cc world/profile.cc world/site.cc
+  world/world.cc)
 target_link_libraries(fila_simulator PUBLIC fila_planted_replica fila_journal fila_schedules fila_pacing)
 
 add_executable(simulation_tests main.cc history_test.cc protocol_checks_test.cc queue_oracle_test.cc

@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/cluster/lineage.h"
 #include "tests/simulation/seeds.h"
-#include "tests/simulation/site.h"
+#include "tests/simulation/world/site.h"
 
 namespace fila::sim {
 namespace {

@@ -1,5 +1,5 @@
 // Each check of the client history must pass a correct history, and fail on one that breaks it.
-#include "tests/simulation/history.h"
+#include "tests/simulation/checks/history.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // CheckHolds and QueueOracle on one state machine, without a cluster. Settings change far more often here than in a
 // simulated world, so groups are often stopped, parked or woken while they have leases, retries and suspects.
-#include "tests/simulation/hold_check.h"
+#include "tests/simulation/checks/hold_check.h"
 
 #include <gtest/gtest.h>
 
@@ -10,11 +10,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/queue/views/views.h"
-#include "tests/simulation/group_changes.h"
-#include "tests/simulation/lone_queue.h"
-#include "tests/simulation/random.h"
+#include "tests/simulation/base/group_changes.h"
+#include "tests/simulation/base/random.h"
+#include "tests/simulation/base/violation.h"
+#include "tests/simulation/oracle/lone_queue.h"
 #include "tests/simulation/seeds.h"
-#include "tests/simulation/violation.h"
 #include "tests/unit/server/queue/machine_helper.h"
 
 namespace fila::sim {

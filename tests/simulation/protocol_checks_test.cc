@@ -1,13 +1,13 @@
 // Breaks each invariant of the protocol on purpose, and expects the check to fail.
-#include "tests/simulation/protocol_checks.h"
+#include "tests/simulation/checks/protocol_checks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <array>
 
-#include "tests/simulation/disk.h"
-#include "tests/simulation/violation.h"
+#include "tests/simulation/base/violation.h"
+#include "tests/simulation/world/disk.h"
 
 namespace fila::sim {
 namespace {

@@ -1,5 +1,5 @@
 // Each check of the committed log must pass correct results, and fail on results that break it.
-#include "tests/simulation/queue_oracle.h"
+#include "tests/simulation/oracle/queue_oracle.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -6,14 +6,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/invariant.h"
-#include "tests/simulation/clients.h"
-#include "tests/simulation/mistakes.h"
-#include "tests/simulation/nemesis.h"
-#include "tests/simulation/progress.h"
-#include "tests/simulation/resizer.h"
-#include "tests/simulation/restore.h"
-#include "tests/simulation/workload.h"
-#include "tests/simulation/world.h"
+#include "tests/simulation/actors/clients.h"
+#include "tests/simulation/actors/mistakes.h"
+#include "tests/simulation/actors/nemesis.h"
+#include "tests/simulation/actors/progress.h"
+#include "tests/simulation/actors/resizer.h"
+#include "tests/simulation/actors/restore.h"
+#include "tests/simulation/actors/workload.h"
+#include "tests/simulation/world/world.h"
 #include "tests/unit/server/queue/history_rows.h"
 
 namespace fila::sim {

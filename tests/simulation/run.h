@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "server/common/consensus/configuration.h"
-#include "tests/simulation/profile.h"
-#include "tests/simulation/trace.h"
+#include "tests/simulation/base/trace.h"
+#include "tests/simulation/world/profile.h"
 
 namespace fila::sim {
 

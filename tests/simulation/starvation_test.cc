@@ -8,8 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "tests/simulation/lone_queue.h"
-#include "tests/simulation/random.h"
+#include "tests/simulation/base/random.h"
+#include "tests/simulation/oracle/lone_queue.h"
 #include "tests/simulation/seeds.h"
 
 namespace fila::sim {

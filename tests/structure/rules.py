@@ -282,7 +282,7 @@ def algorithms_name_what_exists(tree):
     def ticked(cell):
         return re.findall(r"`([^`]+)`", cell)
 
-    bugs = set(re.findall(r'(?:\{|ResizeBug\()"(\w+)",\s+\d+,\s+[\d"]', tree.get("tests/simulation/profile.cc", "")))
+    bugs = set(re.findall(r'(?:\{|ResizeBug\()"(\w+)",\s+\d+,\s+[\d"]', tree.get("tests/simulation/world/profile.cc", "")))
     absent = []
     for row in [line for line in document.split("\n") if line.startswith("| ")][1:]:
         _, _, code, tests, planted, seen = row.strip("| ").split(" | ")

@@ -10,7 +10,7 @@
 
 #include "tests/chaos/members/changing_cluster.h"
 #include "tests/integration/process.h"
-#include "tests/simulation/random.h"
+#include "tests/simulation/base/random.h"
 
 namespace fila::chaos {
 

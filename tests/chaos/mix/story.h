@@ -18,7 +18,7 @@
 #include "tests/chaos/mix/coverage.h"
 #include "tests/chaos/mix/reply.h"
 #include "tests/chaos/mix/wire.h"
-#include "tests/simulation/random.h"
+#include "tests/simulation/base/random.h"
 
 namespace fila::chaos {
 

@@ -6,7 +6,7 @@
 #include <deque>
 #include <map>
 
-#include "tests/simulation/random.h"
+#include "tests/simulation/base/random.h"
 
 namespace fila {
 namespace {

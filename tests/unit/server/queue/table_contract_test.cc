@@ -16,7 +16,7 @@
 #include "server/queue/rows/row_kinds.h"
 #include "server/queue/rows/rows.h"
 #include "server/store/tables/overlay_table.h"
-#include "tests/simulation/store_model.h"
+#include "tests/simulation/world/store_model.h"
 #include "tests/unit/server/queue/disk_table.h"
 #include "tests/unit/server/queue/mirrored_table.h"
 
