@@ -1,14 +1,14 @@
 // Client calls on one node, from arrival to answer: those of its own clients and, while it leads, those that other
 // nodes forward to it. Pure.
 //
-//   admission.cc      arrival, the way to the leader or into its log, deadlines, answers
-//   sending_away.cc   rule 19: how long calls wait for a leader
-//   forwarding.cc     between nodes
+//   router.cc      arrival, the way to the leader or into its log, deadlines, answers
+//   leader_wait.cc   rule 19: how long calls wait for a leader
+//   forwarder.cc     between nodes
 //   write_section.cc  rule 13: whose batch comes next
-//   batches.cc        calls become entries, and results become answers
+//   batcher.cc        calls become entries, and results become answers
 //   heavy_calls.cc    which calls wait, so that those with large payloads don't hold up the others
-//   dequeues.cc       waiting for tasks, leases, releases
-//   reads.cc          linearizable reads
+//   dequeue_broker.cc       waiting for tasks, leases, releases
+//   read_rounds.cc          linearizable reads
 //
 // This class uses the rest of the replica through `Protocol`, which in turn calls the public functions below.
 #ifndef FILA_SERVER_REPLICA_CALLS_CLIENT_CALLS_H_
