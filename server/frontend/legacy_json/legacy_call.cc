@@ -76,14 +76,4 @@ Answer AnswerOf(const NodeCall& call, const CallOutcome& outcome, const Sender& 
   return AnswerOfDequeue(outcome.result, sender);
 }
 
-std::string ReleaseCommand(const storage::v1::LeaseOutcome& outcome) {
-  storage::v1::Command command;
-  command.mutable_release()->set_queue(std::string(api::kDefaultQueue));
-  storage::v1::Lease* lease = command.mutable_release()->add_leases();
-  lease->set_task_id(outcome.tasks(0).task_id());
-  lease->set_token(outcome.tasks(0).token());
-  command.mutable_release()->set_delivery(outcome.delivery());
-  return command.SerializeAsString();
-}
-
 }  // namespace fila::gateway

@@ -44,9 +44,6 @@ using Answer = std::variant<Silence, std::string, api::Error>;
 
 Answer AnswerOf(const NodeCall& call, const CallOutcome& outcome, const Sender& sender);
 
-// A serialized command that undoes the delivery of the outcome's only task. The attempt does not count.
-std::string ReleaseCommand(const storage::v1::LeaseOutcome& outcome);
-
 }  // namespace fila::gateway
 
 #endif  // FILA_SERVER_FRONTEND_LEGACY_JSON_LEGACY_CALL_H_

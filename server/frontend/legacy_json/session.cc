@@ -14,6 +14,7 @@
 #include "absl/time/clock.h"
 #include "common/text/quoted.h"
 #include "server/common/log.h"
+#include "server/common/tasks/lease_outcome.h"
 #include "server/frontend/legacy_json/reply_address.h"
 #include "server/frontend/shared/access/permit.h"
 #include "server/frontend/shared/requests/bounds.h"
@@ -293,7 +294,7 @@ void Session::OnOutcome(CallOutcome&& outcome) {
   visit_.End();
   room_.reset();
   turn_.reset();
-  if (outcome.result.lease().tasks_size() > 0) undo_ = ReleaseCommand(outcome.result.lease());
+  if (outcome.result.lease().tasks_size() > 0) undo_ = ReleaseOf(api::kDefaultQueue, outcome.result.lease());
   const uint64_t lamport = outcome.lamport > observed_ ? outcome.lamport : env_->backend->Lamport(observed_);
   Answer answer = AnswerOf(call_, outcome, ToClient(lamport));
   if (const auto* error = std::get_if<api::Error>(&answer)) return Refuse(*error);

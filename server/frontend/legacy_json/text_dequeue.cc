@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/text/names.h"
+#include "server/common/tasks/lease_outcome.h"
 #include "server/frontend/legacy_json/legacy_call.h"
 #include "server/frontend/shared/requests/bounds.h"
 
@@ -49,10 +50,9 @@ void TextDequeue::OnOutcome(CallOutcome&& outcome, connections::Share share) {
   // The turn for a large task did not come in time. Without a reply, the worker simply asks again.
   if (outcome.end == CallEnd::kOverloaded && Elapsed() >= kDequeueWait) return Search();
   if (outcome.end != CallEnd::kDone) return Finish(std::move(outcome));
-  const storage::v1::LeaseOutcome& leased = outcome.result.lease();
-  if (leased.tasks().empty()) {
+  if (const std::optional<EmptyReason> reason = WhyEmpty(outcome.result.lease())) {
     if (!lease_.task_ids().empty()) return NextPage();
-    return leased.passed_over() ? Search() : Finish(std::move(outcome));
+    return reason == EmptyReason::kPassedOver ? Search() : Finish(std::move(outcome));
   }
   Finish(std::move(outcome), std::move(share));
 }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "server/common/tasks/lease_outcome.h"
 #include "server/frontend/grpc/queue/worker_calls.h"
 #include "server/frontend/shared/requests/replies.h"
 
@@ -90,7 +91,7 @@ void DequeueCall::ReleaseUndelivered() {
 }
 
 void DequeueCall::Release(const storage::v1::LeaseOutcome& leases) {
-  env_->backend->Release(ReleaseOf(queue_, leases).SerializeAsString(), env_->settings.request_timeout);
+  env_->backend->Release(ReleaseOf(queue_, leases), env_->settings.request_timeout);
 }
 
 }  // namespace fila::api

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/common/tasks/lease_outcome.h"
 #include "server/frontend/shared/requests/limits.h"
 
 namespace fila::api {
@@ -67,8 +68,8 @@ void PacedDequeue::OnOutcome(CallOutcome&& outcome, const Share& turn) {
     return done_(std::move(outcome), std::move(share));
   }
   // If this fails, the leases expire by themselves.
-  backend_->SubmitCommand(CommandClass::kFollowUp, ReleaseOf(lease_.queue(), leases).SerializeAsString(),
-                          release_limit_, 0, [self = shared_from_this()](CallOutcome&&) { self->AwaitTurn(); });
+  backend_->SubmitCommand(CommandClass::kFollowUp, ReleaseOf(lease_.queue(), leases), release_limit_, 0,
+                          [self = shared_from_this()](CallOutcome&&) { self->AwaitTurn(); });
 }
 
 void PacedDequeue::AwaitTurn() {
@@ -77,18 +78,6 @@ void PacedDequeue::AwaitTurn() {
   };
   AnswerBudget().Await(kAnswerBytesMax, go,
                        times_.remaining - Elapsed() - std::min(kTimeToLease, times_.remaining / 2));
-}
-
-storage::v1::Command ReleaseOf(const std::string& queue, const storage::v1::LeaseOutcome& outcome) {
-  storage::v1::Command command;
-  command.mutable_release()->set_queue(queue);
-  command.mutable_release()->set_delivery(outcome.delivery());
-  for (const storage::v1::LeasedTaskOutcome& task : outcome.tasks()) {
-    storage::v1::Lease* lease = command.mutable_release()->add_leases();
-    lease->set_task_id(task.task_id());
-    lease->set_token(task.token());
-  }
-  return command;
 }
 
 }  // namespace fila::api

@@ -56,9 +56,6 @@ class PacedDequeue : public std::enable_shared_from_this<PacedDequeue> {
   bool cancelled_ = false;  // `backend_` may be gone
 };
 
-// The command that takes back leases whose answer reaches nobody.
-storage::v1::Command ReleaseOf(const std::string& queue, const storage::v1::LeaseOutcome& outcome);
-
 }  // namespace fila::api
 
 #endif  // FILA_SERVER_FRONTEND_SHARED_REQUESTS_PACED_DEQUEUE_H_
