@@ -1,9 +1,11 @@
-// Packs admitted calls into log entries, many in each, and turns the results into answers.
+#include "server/replica/calls/batcher.h"
+
 #include <algorithm>
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "google/protobuf/io/coded_stream.h"
-#include "server/replica/calls/client_calls.h"
 
 namespace fila::replica {
 namespace {
@@ -20,151 +22,123 @@ void AppendCommand(const std::string& command, std::string* batch) {
 
 }  // namespace
 
-void ClientCalls::FormBatches() {
-  if (!protocol_.standing().admits) return;
-  FormBatchesOf(&in_section_);
-  if (!section_.held()) return;
-  const bool classic = options_.mutex_mode == MutexMode::kClassic;
-  if (!classic && section_.HasDeferred()) return;  // it is another node's turn
-  if (!classic && Gathers()) return;
-  const LogIndex last_index = FormBatchesOf(classic ? &section_batch_ : &admitted_);
-  if (last_index != 0) section_last_index_ = last_index;
+Batcher::Batcher(CallContext* context, LeasePlanner* planner)
+    : context_(*context),
+      planner_(*planner),
+      heavy_(context, &planner->supply()),
+      gathering_(context->options().gather_interval) {}
+
+void Batcher::AdmitWrite(Call& call) {
+  context_.calls.Move(call, CallState::kAdmitted);
+  (call.write()->in_section && !call.is_local() ? followers_turn_ : admitted_).push_back(call.number);
 }
 
-bool ClientCalls::Gathers() {
+void Batcher::AdmitReadyLeases() {
+  if (context_.standing().admits) planner_.AskForReadyTasks(&admitted_);
+}
+
+void Batcher::SortByArrival() { std::ranges::sort(admitted_); }
+
+void Batcher::Reset() {
+  admitted_.clear();
+  followers_turn_.clear();
+  own_turn_.clear();
+  heavy_.Reset();
+}
+
+void Batcher::BeginOwnTurn() { own_turn_ = std::exchange(admitted_, {}); }
+
+bool Batcher::WaitsForMore() {
   if (admitted_.empty() || admitted_.size() >= kGatheredCallsMax) return false;
   uint64_t bytes = 0;
   for (const CallNumber number : admitted_) {
-    const Call* call = calls_.Find(number);
-    if (call == nullptr || call->work == 0) return false;
+    const Call* call = context_.calls.Find(number);
+    if (call == nullptr || !call->is_enqueue()) return false;
     bytes += call->command.size();
   }
-  return bytes < kGatheredBytesMax && gathering_.Holds(bytes, now_.monotonic);
+  return bytes < kGatheredBytesMax && gathering_.Holds(bytes, context_.now());
 }
 
-// Returns the index of the last entry that it proposed; 0 if none.
-LogIndex ClientCalls::FormBatchesOf(std::deque<CallNumber>* admitted) {
+LogIndex Batcher::Propose(AdmittedCalls* source) {
   LogIndex last_index = 0;
-  while (!admitted->empty() && protocol_.WindowOpen()) {
-    std::string batch = protocol_.StartBatch();
-    std::vector<CallNumber> numbers;
-    Proposal weight;
-    uint64_t enqueue_bytes = 0;
-    std::optional<size_t> arrived;  // the number of calls before those that HandOff adds
-    while (numbers.size() < options_.limits.batch_commands) {
-      if (admitted->empty() && !arrived) {
-        arrived = numbers.size();
-        HandOff(admitted);
-      }
-      if (admitted->empty()) break;
-      const CallNumber number = admitted->front();
-      Call* call = calls_.Find(number);
-      const bool fits = call == nullptr || batch.size() + call->command.size() <= options_.limits.batch_bytes;
-      if (!fits && !numbers.empty()) break;
-      admitted->pop_front();
-      if (call == nullptr || (admitted == &admitted_ && Hold(*call, &weight))) continue;
-      AppendCommand(call->command, &batch);
-      supply_.NoteCommand(call->command);
-      calls_.Move(call, Call::State::kProposed);
-      call->may_be_logged = true;
-      numbers.push_back(number);
-      if (call->work != 0) enqueue_bytes += call->command.size();
-    }
-    if (numbers.empty()) continue;
-    const LogPosition entry = protocol_.ProposeBatch(std::move(batch));
-    supply_.OnProposed(entry.index);
-    const size_t calls = arrived.value_or(numbers.size());
-    gathering_.OnProposed({.index = entry.index, .calls = calls, .enqueue_bytes = enqueue_bytes}, now_.monotonic);
-    Await(entry, std::move(numbers));
-    proposals_[entry.index].leases = weight.leases;
-    proposals_[entry.index].heavy_bytes = weight.heavy_bytes;
-    last_index = entry.index;
-  }
+  while (!source->empty() && context_.protocol.WindowOpen()) last_index = std::max(last_index, ProposeEntry(source));
   return last_index;
 }
 
-void ClientCalls::Await(const LogPosition& entry, std::vector<CallNumber> calls) {
-  step_.effects.batch_calls.push_back(static_cast<uint32_t>(calls.size()));
+LogIndex Batcher::ProposeEntry(AdmittedCalls* source) {
+  const Limits& limits = context_.options().limits;
+  std::string batch = context_.protocol.StartBatch();
+  std::vector<CallNumber> numbers;
+  EntryWeight weight;
+  uint64_t enqueue_bytes = 0;
+  std::optional<size_t> arrived;  // the number of calls before those that HandOff adds
+  while (numbers.size() < limits.batch_commands) {
+    if (source->empty() && !arrived) {
+      arrived = numbers.size();
+      planner_.HandOff(source);
+    }
+    if (source->empty()) break;
+    // The call may have ended. Or it was resubmitted, because an older entry of its own was dropped.
+    Call* call = context_.calls.FindIn(CallState::kAdmitted, source->front());
+    const bool fits = call == nullptr || batch.size() + call->command.size() <= limits.batch_bytes;
+    if (!fits && !numbers.empty()) break;
+    source->pop_front();
+    if (call == nullptr || (source == &admitted_ && heavy_.Hold(*call, &weight))) continue;
+    AppendCommand(call->command, &batch);
+    planner_.OnBatched(*call);
+    context_.calls.Move(*call, CallState::kProposed);
+    call->may_be_logged = true;
+    numbers.push_back(call->number);
+    if (call->is_enqueue()) enqueue_bytes += call->command.size();
+  }
+  if (numbers.empty()) return 0;
+  const LogPosition entry = context_.protocol.ProposeBatch(std::move(batch));
+  planner_.OnProposed(entry.index);
+  const size_t calls = arrived.value_or(numbers.size());
+  gathering_.OnProposed({.index = entry.index, .calls = calls, .enqueue_bytes = enqueue_bytes}, context_.now());
+  Track(entry, std::move(numbers), weight);
+  return entry.index;
+}
+
+void Batcher::OnProposedAlone(Call& call, const LogPosition& entry) {
+  context_.calls.Move(call, CallState::kProposed);
+  call.may_be_logged = true;
+  Track(entry, {call.number}, {});
+}
+
+void Batcher::Track(const LogPosition& entry, std::vector<CallNumber> calls, const EntryWeight& weight) {
+  context_.step.effects.batch_calls.push_back(static_cast<uint32_t>(calls.size()));
   proposals_[entry.index] = {.hash = entry.hash, .calls = std::move(calls)};
+  heavy_.OnProposed(entry.index, weight);
 }
 
-void ClientCalls::OnApplied(Applied& event) {
-  requests_.OnApplied(event.state.index, event.hints);
-  supply_.OnApplied(event.state.index);
-  urgent_due_us_ = event.hints.urgent_due_us;
-  if (protocol_.standing().serves()) {
-    for (const queue::ReadyCount& hint : event.hints.ready) {
-      const bool held_back = hint.next_us != 0;
-      supply_.NoteReady(hint, held_back ? protocol_.AtClusterTime(hint.next_us) : absl::InfiniteFuture());
-      if (calls_.OldestParked(hint.queue) != nullptr) check_queues_.insert(hint.queue);
-    }
-  }
-  for (queue::EntryResult& result : event.results) Finish(result, event.hints);
+std::vector<CallNumber> Batcher::TakeApplied(LogIndex index) {
+  auto proposal = proposals_.extract(index);
+  if (proposal.empty()) return {};
+  heavy_.OnAppliedOrDropped(index);
+  gathering_.OnAnswered(index, context_.now());
+  return std::move(proposal.mapped().calls);
 }
 
-void ClientCalls::Finish(queue::EntryResult& result, const queue::Hints& hints) {
-  const auto proposal = proposals_.find(result.index);
-  if (proposal == proposals_.end()) return;
-  const std::vector<CallNumber> numbers = std::move(proposal->second.calls);
-  proposals_.erase(proposal);
-  gathering_.OnAnswered(result.index, now_.monotonic);
-  bool put_off = false;
-  for (size_t i = 0; i < numbers.size() && i < result.results.size(); ++i) {
-    Call* call = calls_.Find(numbers[i]);
-    if (call == nullptr) continue;
-    storage::v1::CommandResult& command_result = result.results[i];
-    put_off = put_off || command_result.put_off() || command_result.lease().put_off();
-    if (call->dequeue()) {
-      FinishDequeue(*call, command_result, hints);
-      continue;
-    }
-    if (command_result.put_off()) {
-      AdmitAgain(*call);
-      continue;
-    }
-    if (command_result.has_enqueue()) {
-      command_result.mutable_enqueue()->set_replicas_synced(protocol_.ReplicasSynced(result.index));
-    }
-    if (command_result.has_complete()) {
-      for (storage::v1::EnqueueOutcome& added : *command_result.mutable_complete()->mutable_added()) {
-        added.set_replicas_synced(protocol_.ReplicasSynced(result.index));
-      }
-    }
-    CallOutcome outcome;
-    outcome.result = std::move(command_result);
-    Answer(*call, std::move(outcome));
-  }
-  // The oldest come first in the next entry, so that none is put off for ever.
-  if (put_off) std::ranges::sort(admitted_);
-}
-
-// The entry had no budget left for this command.
-void ClientCalls::AdmitAgain(Call& call) {
-  if (call.state != Call::State::kProposed) return;  // it is on its way already
-  if (protocol_.standing().serves()) return Admit(call);
-  if (call.origin != kNoNode || call.cancelled) return calls_.Erase(call);  // its own node will send it again
-  calls_.Move(&call, Call::State::kWaiting);
-}
-
-void ClientCalls::ResubmitDropped(LogIndex skipped_through) {
+void Batcher::ResubmitDropped(LogIndex skipped_through) {
   for (auto proposal = proposals_.begin(); proposal != proposals_.end();) {
-    if (proposal->first > skipped_through &&
-        protocol_.Keeps({.index = proposal->first, .hash = proposal->second.hash})) {
+    const LogIndex index = proposal->first;
+    if (index > skipped_through && context_.protocol.Keeps({.index = index, .hash = proposal->second.hash})) {
       ++proposal;
       continue;
     }
     for (const CallNumber number : proposal->second.calls) {
-      Call* call = calls_.Find(number);
+      Call* call = context_.calls.Find(number);
       if (call == nullptr) continue;
-      if (call->origin != kNoNode || call->cancelled) {
-        calls_.Erase(*call);  // its own node will send it again
-      } else {
-        if (DequeueCall* dequeue = call->dequeue(); dequeue != nullptr) {
-          dequeue->may_repeat = true;  // the entry may still be committed, in another node's log
-        }
-        calls_.Move(call, Call::State::kWaiting);
+      if (!call->is_local() || call->cancelled) {
+        context_.calls.Erase(*call);  // its own node will send it again
+        continue;
       }
+      // The entry may still be committed, in another node's log.
+      if (call->dequeue() != nullptr) call->dequeue()->may_repeat = true;
+      context_.calls.Move(*call, CallState::kWaiting);
     }
+    heavy_.OnAppliedOrDropped(index);
     proposal = proposals_.erase(proposal);
   }
 }

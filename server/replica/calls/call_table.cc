@@ -1,56 +1,33 @@
 #include "server/replica/calls/call_table.h"
 
-#include "server/common/tasks/queue_of_enqueue.h"
+#include "common/base/invariant.h"
 
 namespace fila::replica {
-
-CallOutcome Ended(CallEnd end) {
-  CallOutcome outcome;
-  outcome.end = end;
-  return outcome;
-}
-
-CallOutcome NothingReady() {
-  CallOutcome outcome;
-  outcome.result.mutable_lease();
-  return outcome;
-}
-
-void AnsweredDequeues::Remember(uint64_t id, const storage::v1::LeaseOutcome& leases) {
-  if (leases.tasks_size() == 0 || !first_tokens_.emplace(id, leases.tasks(0).token()).second) return;
-  order_.push_back(id);
-  if (order_.size() <= kAnsweredDequeuesKept) return;
-  first_tokens_.erase(order_.front());
-  order_.pop_front();
-}
-
-bool AnsweredDequeues::Gave(uint64_t id, const storage::v1::LeaseOutcome& leases) const {
-  const auto answer = first_tokens_.find(id);
-  return answer != first_tokens_.end() && leases.tasks_size() > 0 && answer->second == leases.tasks(0).token();
-}
 
 bool CallTable::HasRoomFor(CommandClass command_class) const {
   const size_t factor = command_class == CommandClass::kFollowUp ? 2 : 1;
   return calls_.size() < factor * kCallsMax && bytes_ < factor * kCallBytesMax;
 }
 
-bool CallTable::IsCrowded(const Call& call, uint64_t bytes) const {
-  if (call.large || call.command_class != CommandClass::kNewWork || call.command.empty()) return false;
-  const auto queue = queue_bytes_.find(QueueOfEnqueue(call.command));
-  return (queue == queue_bytes_.end() ? 0 : queue->second) + call.command.size() > bytes;
+uint64_t CallTable::EnqueuedBytes(const std::string& queue) const {
+  const auto bytes = queue_bytes_.find(queue);
+  return bytes == queue_bytes_.end() ? 0 : bytes->second;
 }
 
-Call& CallTable::Add(Call call) {
+Call& CallTable::Add(Call&& call) {
   const CallNumber number = ++last_number_;
   call.number = number;
-  call.state = Call::State::kWaiting;
-  call.bytes = call.command.size() + sizeof(Call);
-  bytes_ += call.bytes;
-  if (call.write() && call.command_class == CommandClass::kNewWork) call.work = call.command.size() + kCallWork;
-  enqueue_work_ += call.work;
-  large_work_ += call.large ? call.work : 0;
-  crowded_work_ += call.crowded ? call.work : 0;
-  if (call.work > 0) queue_bytes_[std::string(QueueOfEnqueue(call.command))] += call.bytes;
+  call.state = CallState::kWaiting;
+  CallLoad& load = call.load;
+  load.bytes = call.command.size() + kCallOverheadBytes;
+  bytes_ += load.bytes;
+  if (call.is_enqueue()) {
+    load.work = call.command.size() + kCallWork;
+    enqueue_work_.all += load.work;
+    enqueue_work_.large += load.large ? load.work : 0;
+    enqueue_work_.crowded += load.crowded ? load.work : 0;
+    queue_bytes_[call.summary.queue] += load.bytes;
+  }
   if (call.id != 0) numbers_.emplace_hint(numbers_.end(), std::pair(call.origin, call.id), number);
   if (call.deadline != absl::InfiniteFuture()) due_.emplace(call.deadline, number);
   waiting_.insert(waiting_.end(), number);
@@ -67,30 +44,39 @@ Call* CallTable::Find(NodeId origin, uint64_t id) {
   return number == numbers_.end() ? nullptr : Find(number->second);
 }
 
+Call* CallTable::FindIn(CallState state, CallNumber number) {
+  Call* call = Find(number);
+  return call != nullptr && call->state == state ? call : nullptr;
+}
+
 void CallTable::LeaveState(Call& call) {
-  if (call.state == Call::State::kWaiting) waiting_.erase(call.number);
-  if (call.state != Call::State::kParked) return;
+  if (call.state == CallState::kWaiting) waiting_.erase(call.number);
+  if (call.state != CallState::kParked) return;
   const auto queue = parked_.find(call.dequeue()->lease.queue());
+  FILA_INVARIANT(queue != parked_.end(), "a parked dequeue is listed under its queue");
   queue->second.erase(call.number);
   if (queue->second.empty()) parked_.erase(queue);
 }
 
-void CallTable::Move(Call* call, Call::State state) {
-  LeaveState(*call);
-  call->state = state;
-  if (state == Call::State::kWaiting) waiting_.insert(call->number);
-  if (state == Call::State::kParked) parked_[call->dequeue()->lease.queue()].insert(call->number);
+void CallTable::Move(Call& call, CallState next) {
+  FILA_INVARIANT(MayMove(call, next), "a call follows the table of transitions");
+  LeaveState(call);
+  call.state = next;
+  if (next == CallState::kWaiting) waiting_.insert(call.number);
+  if (next == CallState::kParked) parked_[call.dequeue()->lease.queue()].insert(call.number);
 }
 
 void CallTable::Erase(Call& call) {
   LeaveState(call);
-  bytes_ -= call.bytes;
-  enqueue_work_ -= call.work;
-  large_work_ -= call.large ? call.work : 0;
-  crowded_work_ -= call.crowded ? call.work : 0;
-  if (call.work > 0) {
-    const auto queue = queue_bytes_.find(QueueOfEnqueue(call.command));
-    queue->second -= call.bytes;
+  const CallLoad& load = call.load;
+  FILA_INVARIANT(load.bytes <= bytes_ && load.work <= enqueue_work_.all, "a call's load was counted when it was added");
+  bytes_ -= load.bytes;
+  if (call.is_enqueue()) {
+    enqueue_work_.all -= load.work;
+    enqueue_work_.large -= load.large ? load.work : 0;
+    enqueue_work_.crowded -= load.crowded ? load.work : 0;
+    const auto queue = queue_bytes_.find(call.summary.queue);
+    queue->second -= load.bytes;
     if (queue->second == 0) queue_bytes_.erase(queue);
   }
   if (call.id != 0) numbers_.erase({call.origin, call.id});
@@ -106,10 +92,10 @@ Call* CallTable::OldestParked(const std::string& queue, CallNumber from) {
   return oldest == parked->second.end() ? nullptr : Find(*oldest);
 }
 
-void CallTable::Postpone(Call* call, absl::Time deadline) {
-  due_.erase({call->deadline, call->number});
-  call->deadline = deadline;
-  due_.emplace(deadline, call->number);
+void CallTable::Postpone(Call& call, absl::Time deadline) {
+  due_.erase({call.deadline, call.number});
+  call.deadline = deadline;
+  due_.emplace(deadline, call.number);
 }
 
 std::vector<CallNumber> CallTable::TakeDue(absl::Time now) {

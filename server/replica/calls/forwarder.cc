@@ -1,24 +1,21 @@
-// Forwards calls to the leader and handles its answers and refusals. A call or its answer may get lost, so calls are
-// repeated. That is safe, because they are idempotent by task id, request id or token.
+#include "server/replica/calls/forwarder.h"
+
 #include <algorithm>
 #include <utility>
 
-#include "server/replica/calls/client_calls.h"
+#include "common/base/invariant.h"
 
 namespace fila::replica {
 namespace {
 
-// How many prepare_timeouts to wait for an answer before a call is forwarded again. The leader recognises a call that
-// it still has.
+// How many prepare_timeouts to wait for an answer before a call is forwarded again.
 constexpr int kForwardAgainAfter = 4;
-// Rule 24: then the call or its answer is probably still on its way, and a copy would slow the link down further.
+// Rule "Pacing": then the call or its answer is probably still on its way, and a copy would slow the link down further.
 constexpr int kForwardAgainOnFullLinkAfter = 60;
 constexpr size_t kForwardedAgainMax = 1000;  // waiting dequeues at once, and as many other calls
-// Refused calls to remember. A network delivers duplicates soon.
-constexpr size_t kRefusedKept = 256;
 
 // Fills in the kind of request.
-void ToWire(const Call& call, const WriteCall& write, const Now&, peer::v1::Forward* forward) {
+void ToWire(const Call& call, const WriteCall& write, absl::Time, peer::v1::Forward* forward) {
   forward->set_in_section(write.in_section);
   switch (call.command_class) {
     case CommandClass::kReplaceMember:
@@ -32,91 +29,28 @@ void ToWire(const Call& call, const WriteCall& write, const Now&, peer::v1::Forw
   }
 }
 
-void ToWire(const Call& call, DequeueCall& dequeue, const Now& now, peer::v1::Forward* forward) {
+void ToWire(const Call& call, DequeueCall& dequeue, absl::Time now, peer::v1::Forward* forward) {
   peer::v1::ForwardedDequeue& wire = *forward->mutable_dequeue();
   *wire.mutable_lease() = dequeue.lease;
   wire.set_may_repeat(dequeue.may_repeat);
-  wire.set_wait_us(std::max<int64_t>(0, absl::ToInt64Microseconds(call.wait_until - now.monotonic)));
+  wire.set_wait_us(std::max<int64_t>(0, absl::ToInt64Microseconds(call.wait_until - now)));
   dequeue.may_repeat = true;  // for the case that it is sent again
 }
 
-void ToWire(const Call&, const ReadCall&, const Now&, peer::v1::Forward* forward) { forward->set_read_index(true); }
+void ToWire(const Call&, const ReadCall&, absl::Time, peer::v1::Forward* forward) { forward->set_read_index(true); }
 
-void ToWire(const Call&, const TransferCall& transfer, const Now&, peer::v1::Forward* forward) {
+void ToWire(const Call&, const TransferCall& transfer, absl::Time, peer::v1::Forward* forward) {
   forward->mutable_transfer()->set_target(ToInt(transfer.to));
 }
 
 }  // namespace
 
-void ClientCalls::Forward(Call& call) {
-  const NodeId leader = protocol_.standing().leader->epoch.node;
-  calls_.Move(&call, Call::State::kForwarded);
-  call.forwarded_at = now_.monotonic;
-  call.forwarded_to = leader;
-  call.in_doubt = call.may_be_logged;
-  call.may_be_logged = true;
-  peer::v1::Envelope envelope;
-  peer::v1::Forward& forward = *envelope.mutable_forward();
-  forward.set_call(call.id + call_base_);
-  forward.set_in_doubt(call.in_doubt);
-  forward.set_remaining_us(absl::ToInt64Microseconds(call.deadline - now_.monotonic));
-  std::visit([&](auto& request) { ToWire(call, request, now_, &forward); }, call.request);
-  protocol_.Send(leader, std::move(envelope));
-}
-
-void ClientCalls::ForwardAgain() {
-  calls_.ForEach([this](Call& call) {
-    // Enqueues that this node put into its log when it led itself may have been dropped. Newer ones must not overtake
-    // them until it knows.
-    const bool in_doubt =
-        call.state == Call::State::kProposed && call.write() && call.command_class == CommandClass::kNewWork;
-    const bool own = call.origin == kNoNode && !call.cancelled;
-    if (own && (in_doubt || call.state == Call::State::kForwarded)) calls_.Move(&call, Call::State::kWaiting);
-  });
-}
-
-// A call or its answer may be lost without a broken stream: in a cut link, or in a full queue on the way.
-void ClientCalls::ForwardUnanswered() {
-  if (now_.monotonic < forward_check_at_) return;
-  forward_check_at_ = now_.monotonic + kForwardAgainAfter * options_.prepare_timeout;
-  if (!protocol_.standing().follows()) return;
-  const int patience =
-      protocol_.monitor().AnyLinkFull(now_.monotonic) ? kForwardAgainOnFullLinkAfter : kForwardAgainAfter;
-  const absl::Time late_from = std::max(answers_lost_until_, now_.monotonic - patience * options_.prepare_timeout);
-  // Dequeues can wait for long without being lost. So they have a limit of their own, and take turns.
-  size_t waiting = 0;
-  size_t others = 0;
-  const CallNumber begin = std::exchange(forwarded_again_through_, 0);
-  calls_.ForEach([&](Call& call) {
-    if (call.state != Call::State::kForwarded || call.cancelled || call.forwarded_at >= late_from) return;
-    if (call.dequeue() == nullptr || call.wait_until < late_from) {
-      if (++others > kForwardedAgainMax) return;
-    } else {
-      if (call.number <= begin || waiting >= kForwardedAgainMax) return;
-      if (++waiting == kForwardedAgainMax) forwarded_again_through_ = call.number;
-    }
-    calls_.Move(&call, Call::State::kWaiting);
-  });
-  const bool more_lost = waiting == kForwardedAgainMax && late_from == answers_lost_until_;
-  if (more_lost || others > kForwardedAgainMax) forward_check_at_ = now_.monotonic + options_.heartbeat_interval;
-}
-
-void ClientCalls::OnForward(NodeId from, peer::v1::Forward& forward) {
-  if (!protocol_.standing().serves() || stopping_) {
-    return Refuse(from, forward.call(), peer::v1::FORWARD_REFUSAL_NOT_LEADER);
-  }
-  if (Call* known = calls_.Find(from, forward.call()); known != nullptr) {
-    known->cancelled = false;  // forwarded again while in progress
-    if (forward.has_dequeue() && forward.dequeue().wait_us() <= 0) EndWait(*known);
-    return;
-  }
-  const std::pair forwarded{from, forward.call()};
-  const bool refused = std::find(refused_.begin(), refused_.end(), forwarded) != refused_.end();
-  // Ignore a duplicate of the message.
-  if (refused && !forward.in_doubt() && !step_.Planted(PlantedBug::kRefusalForgotten)) return;
-  Call call{.origin = from, .id = forward.call(), .in_doubt = forward.in_doubt()};
-  call.deadline = now_.monotonic + absl::Microseconds(forward.remaining_us());
-  if (call.deadline <= now_.monotonic) return;  // its client has its answer already
+std::optional<Call> ForwardedCall(NodeId from, peer::v1::Forward& forward, absl::Time now) {
+  Call call{.origin = from,
+            .id = forward.call(),
+            .deadline = now + absl::Microseconds(forward.remaining_us()),
+            .forward = {.in_doubt = forward.in_doubt()}};
+  if (call.deadline <= now) return std::nullopt;
   switch (forward.kind_case()) {
     case peer::v1::Forward::kEnqueue:
       call.request = WriteCall{.in_section = forward.in_section()};
@@ -139,7 +73,7 @@ void ClientCalls::OnForward(NodeId from, peer::v1::Forward& forward) {
       call.request = DequeueCall{.lease = std::move(*forward.mutable_dequeue()->mutable_lease()),
                                  .may_repeat = forward.dequeue().may_repeat()};
       call.command_class = CommandClass::kNewWork;
-      call.wait_until = std::min(call.deadline, now_.monotonic + absl::Microseconds(forward.dequeue().wait_us()));
+      call.wait_until = std::min(call.deadline, now + absl::Microseconds(forward.dequeue().wait_us()));
       break;
     case peer::v1::Forward::kReadIndex:
       call.request = ReadCall();
@@ -149,58 +83,105 @@ void ClientCalls::OnForward(NodeId from, peer::v1::Forward& forward) {
       call.request = TransferCall{.to = NodeId{forward.transfer().target()}};
       break;
     case peer::v1::Forward::KIND_NOT_SET:
-      return;
+      return std::nullopt;
   }
-  Add(std::move(call));
+  return call;
 }
 
-void ClientCalls::Refuse(NodeId to, uint64_t id, peer::v1::ForwardRefusal refusal) {
+Forwarder::Forwarder(CallContext* context, Responder* responder, ReadRounds* reads)
+    : context_(*context),
+      responder_(*responder),
+      reads_(*reads),
+      id_base_(context->options().seed * 0x9e3779b97f4a7c15U) {}
+
+NodeId Forwarder::OtherLeader() const {
+  const std::optional<KnownLeader> leader = context_.standing().leader;
+  return leader && leader->epoch.node != context_.options().id ? leader->epoch.node : kNoNode;
+}
+
+void Forwarder::Forward(Call& call) {
+  const std::optional<KnownLeader> leader = context_.standing().leader;
+  FILA_INVARIANT(leader && call.is_local(), "a call is forwarded to a leader, and only by its client's node");
+  context_.calls.Move(call, CallState::kForwarded);
+  call.forward = {.at = context_.now(), .to = leader->epoch.node, .in_doubt = call.may_be_logged};
+  call.may_be_logged = true;
   peer::v1::Envelope envelope;
-  envelope.mutable_forward_reply()->set_call(id);
-  envelope.mutable_forward_reply()->set_refusal(refusal);
-  protocol_.Send(to, std::move(envelope));
-  const bool final = refusal == peer::v1::FORWARD_REFUSAL_OVERLOADED || refusal == peer::v1::FORWARD_REFUSAL_DISK_LOW;
-  if (!final) return;
-  refused_.emplace_back(to, id);
-  if (refused_.size() > kRefusedKept) refused_.pop_front();
+  peer::v1::Forward& forward = *envelope.mutable_forward();
+  forward.set_call(WireId(call.id));
+  forward.set_in_doubt(call.forward.in_doubt);
+  forward.set_remaining_us(absl::ToInt64Microseconds(call.deadline - context_.now()));
+  std::visit([&](auto& request) { ToWire(call, request, context_.now(), &forward); }, call.request);
+  context_.protocol.Send(call.forward.to, std::move(envelope));
 }
 
-void ClientCalls::AnswerForwarder(Call& call, CallOutcome outcome) {
-  if (std::holds_alternative<TransferCall>(call.request)) return;  // the forwarder sees for itself who leads
-  if (call.cancelled) outcome = NothingReady();                    // leases that it got are released from here
+void Forwarder::Withdraw(const Call& call) {
+  const NodeId leader = OtherLeader();
+  if (leader == kNoNode) return;
   peer::v1::Envelope envelope;
-  peer::v1::ForwardReply& reply = *envelope.mutable_forward_reply();
-  reply.set_call(call.id);
-  if (call.read()) {
-    reply.set_read_index(outcome.read_index);
-  } else {
-    *reply.mutable_result() = std::move(outcome.result);
-  }
-  protocol_.Send(call.origin, std::move(envelope));
+  envelope.mutable_forward_cancel()->set_call(WireId(call.id));
+  context_.protocol.Send(leader, std::move(envelope));
 }
 
-void ClientCalls::OnForwardReply(NodeId from, peer::v1::ForwardReply& reply) {
-  const uint64_t id = reply.call() - call_base_;
-  Call* call = calls_.Find(kNoNode, id);
+void Forwarder::EndWait(Call& call) {
+  call.wait_until = context_.now();
+  if (OtherLeader() != kNoNode) Forward(call);
+}
+
+void Forwarder::RetryAll() {
+  context_.calls.ForEach([this](Call& call) {
+    // Enqueues that this node put into its log when it led itself may have been dropped. Newer ones must not overtake
+    // them until it knows.
+    const bool in_doubt = call.state == CallState::kProposed && call.is_enqueue();
+    if (call.is_local() && !call.cancelled && (in_doubt || call.state == CallState::kForwarded)) {
+      context_.calls.Move(call, CallState::kWaiting);
+    }
+  });
+}
+
+// A call or its answer may be lost without a broken stream: in a cut link, or in a full queue on the way.
+void Forwarder::RetryOverdue() {
+  const absl::Time now = context_.now();
+  const Options& options = context_.options();
+  if (now < check_at_) return;
+  check_at_ = now + kForwardAgainAfter * options.prepare_timeout;
+  if (!context_.standing().follows()) return;
+  const int patience = context_.AnyLinkFull() ? kForwardAgainOnFullLinkAfter : kForwardAgainAfter;
+  const absl::Time late_from = std::max(answers_lost_until_, now - patience * options.prepare_timeout);
+  // Dequeues can wait for long without being lost. So they have a limit of their own, and take turns.
+  size_t waiting = 0;
+  size_t others = 0;
+  const CallNumber begin = std::exchange(retried_through_, 0);
+  context_.calls.ForEach([&](Call& call) {
+    if (call.state != CallState::kForwarded || call.cancelled || call.forward.at >= late_from) return;
+    if (call.dequeue() == nullptr || call.wait_until < late_from) {
+      if (++others > kForwardedAgainMax) return;
+    } else {
+      if (call.number <= begin || waiting >= kForwardedAgainMax) return;
+      if (++waiting == kForwardedAgainMax) retried_through_ = call.number;
+    }
+    context_.calls.Move(call, CallState::kWaiting);
+  });
+  const bool more_lost = waiting == kForwardedAgainMax && late_from == answers_lost_until_;
+  if (more_lost || others > kForwardedAgainMax) check_at_ = now + options.heartbeat_interval;
+}
+
+void Forwarder::OnReply(NodeId from, peer::v1::ForwardReply& reply) {
+  const uint64_t id = reply.call() - id_base_;
+  Call* call = context_.calls.Find(kNoNode, id);
   const bool nobody_waits = call == nullptr || call->cancelled;
-  if (nobody_waits && reply.result().lease().tasks_size() > 0 && !answered_.Gave(id, reply.result().lease())) {
-    Release(reply.result().lease());
-  }
+  const storage::v1::LeaseOutcome& leases = reply.result().lease();
+  if (nobody_waits && leases.tasks_size() > 0 && !responder_.WasDelivered(id, leases)) responder_.Release(leases);
   if (call == nullptr) return;
   switch (reply.answer_case()) {
     case peer::v1::ForwardReply::kResult: {
-      CallOutcome outcome;
-      outcome.result = std::move(*reply.mutable_result());
-      if (call->dequeue() && call->state == Call::State::kProposed) {
-        return AnswerAndReleaseTheRest(*call, std::move(outcome));
-      }
-      return Answer(*call, std::move(outcome));
+      CallOutcome outcome{.result = std::move(*reply.mutable_result())};
+      // This node has become the leader meanwhile, and its own entry may lease more.
+      const bool also_proposed = call->dequeue() != nullptr && call->state == CallState::kProposed;
+      if (also_proposed) return responder_.AnswerEarly(*call, std::move(outcome));
+      return responder_.Answer(*call, std::move(outcome));
     }
     case peer::v1::ForwardReply::kReadIndex:
-      if (!call->read()) return;
-      calls_.Move(call, Call::State::kConfirming);
-      call->read()->index = reply.read_index();
-      confirming_.insert(call->number);
+      if (call->read() != nullptr) reads_.OnReadIndex(*call, reply.read_index());
       return;
     case peer::v1::ForwardReply::kRefusal:
       return OnRefused(*call, from, reply.refusal());
@@ -209,35 +190,17 @@ void ClientCalls::OnForwardReply(NodeId from, peer::v1::ForwardReply& reply) {
   }
 }
 
-void ClientCalls::OnRefused(Call& call, NodeId by, peer::v1::ForwardRefusal refusal) {
+void Forwarder::OnRefused(Call& call, NodeId by, peer::v1::ForwardRefusal refusal) {
   // Only the node that the call was last sent to may refuse it. The refusal of an earlier leader may be outdated.
-  if (call.state != Call::State::kForwarded || call.forwarded_to != by) return;
-  if (call.cancelled) return calls_.Erase(call);
-  if (call.write() && call.write()->own) return;
-  if (refusal == peer::v1::FORWARD_REFUSAL_NOT_READY) return Answer(call, Ended(CallEnd::kNotReady));
-  if (call.in_doubt && refusal != peer::v1::FORWARD_REFUSAL_NOT_LEADER) return Answer(call, Ended(CallEnd::kUnknown));
-  if (refusal == peer::v1::FORWARD_REFUSAL_OVERLOADED) return Answer(call, Ended(CallEnd::kOverloaded));
-  if (refusal == peer::v1::FORWARD_REFUSAL_DISK_LOW) return Answer(call, Ended(CallEnd::kDiskLow));
+  if (call.state != CallState::kForwarded || call.forward.to != by) return;
+  if (call.cancelled) return context_.calls.Erase(call);
+  if (call.write() != nullptr && call.write()->own) return;
+  const auto end = [&](CallEnd why) { responder_.Answer(call, Ended(why)); };
+  if (refusal == peer::v1::FORWARD_REFUSAL_NOT_READY) return end(CallEnd::kNotReady);
+  if (call.forward.in_doubt && refusal != peer::v1::FORWARD_REFUSAL_NOT_LEADER) return end(CallEnd::kUnknown);
+  if (refusal == peer::v1::FORWARD_REFUSAL_OVERLOADED) return end(CallEnd::kOverloaded);
+  if (refusal == peer::v1::FORWARD_REFUSAL_DISK_LOW) return end(CallEnd::kDiskLow);
   // Otherwise it stays forwarded, and is sent again when a leader announces itself or after a while.
-}
-
-void ClientCalls::OnForwardCancel(NodeId from, const peer::v1::ForwardCancel& cancel) {
-  Call* call = calls_.Find(from, cancel.call());
-  // The forwarder always gets an answer, so that it can forget the call.
-  if (call == nullptr) return Refuse(from, cancel.call(), peer::v1::FORWARD_REFUSAL_NOT_LEADER);
-  call->withdrawn = true;
-  if (call->state != Call::State::kParked && call->state != Call::State::kWaiting) return Cancel(*call);
-  Answer(*call, NothingReady());
-}
-
-// Cancels the node's calls, except writes that are in the log. The answers to those can wait in a mailbox.
-void ClientCalls::DropCallsOf(NodeId origin) {
-  std::vector<Call*> dropped;
-  calls_.ForEach([&](Call& call) {
-    const bool decided = call.write() && call.state == Call::State::kProposed;
-    if (call.origin == origin && !decided) dropped.push_back(&call);
-  });
-  for (Call* call : dropped) Cancel(*call);
 }
 
 }  // namespace fila::replica

@@ -12,7 +12,7 @@
 #include "fila/peer/v1/peer.pb.h"
 #include "server/algorithms/heartbeat_monitor.h"
 #include "server/common/tasks/call.h"
-#include "server/replica/calls/call_table.h"
+#include "server/replica/calls/call.h"
 
 namespace fila::replica {
 

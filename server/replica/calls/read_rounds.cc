@@ -1,54 +1,72 @@
-// Linearizable reads (Ongaro 2014, section 6.4). The leader notes its commit index and asks the others whether it still
-// leads. Once a quorum has confirmed that, the node with the read's client waits until it has applied that index
-// itself, and answers. Reads that wait together share a round. Dequeues use the same rounds before they answer that
-// nothing is ready.
-#include <utility>
+#include "server/replica/calls/read_rounds.h"
 
-#include "server/replica/calls/client_calls.h"
+#include <utility>
 
 namespace fila::replica {
 
-void ClientCalls::StartReadRound() {
-  if (read_round_ || (reads_waiting_.empty() && now_.monotonic < read_round_at_)) return;
-  const Standing standing = protocol_.standing();
-  if (!standing.serves()) return;
-  read_round_ = ReadRound{.read_index = standing.commit, .calls = std::exchange(reads_waiting_, {})};
-  read_round_at_ = absl::InfiniteFuture();
-  protocol_.AskWhetherLeading();
+void ReadRounds::Admit(Call& call) {
+  context_.calls.Move(call, CallState::kConfirming);
+  call.read()->index.reset();
+  with_index_.erase(call.number);
+  for_next_round_.push_back(call.number);
+  BeginRound();
 }
 
-void ClientCalls::CheckReadRound() {
-  StartReadRound();
-  if (!read_round_ || !protocol_.StillLeads()) return;
-  for (const CallNumber number : read_round_->calls) {
-    Call* call = calls_.Find(number);
-    if (call == nullptr) continue;
-    call->read()->index = read_round_->read_index;
-    confirming_.insert(number);
+void ReadRounds::OnReadIndex(Call& call, LogIndex index) {
+  context_.calls.Move(call, CallState::kConfirming);
+  call.read()->index = index;
+  with_index_.insert(call.number);
+}
+
+void ReadRounds::Run() {
+  BeginRound();
+  if (round_ && context_.protocol.StillLeads()) {
+    EndRound();
+    BeginRound();
   }
-  read_round_.reset();
-  ++read_rounds_;
-  StartReadRound();
+  AnswerApplied();
+}
+
+void ReadRounds::Reset() {
+  for_next_round_.clear();
+  round_.reset();
+}
+
+void ReadRounds::BeginRound() {
+  if (round_ || (for_next_round_.empty() && context_.now() < wanted_at_)) return;
+  const Standing standing = context_.standing();
+  if (!standing.serves()) return;
+  round_ = Round{.read_index = standing.commit, .calls = std::exchange(for_next_round_, {})};
+  wanted_at_ = absl::InfiniteFuture();
+  context_.protocol.AskWhetherLeading();
+}
+
+void ReadRounds::EndRound() {
+  for (const CallNumber number : round_->calls) {
+    Call* call = context_.calls.Find(number);
+    if (call == nullptr) continue;
+    call->read()->index = round_->read_index;
+    with_index_.insert(number);
+  }
+  round_.reset();
+  ++confirmed_;
 }
 
 // A read from this node's client is answered once its index is applied here. For a forwarded read, the forwarder waits
 // for that, so it gets the index at once.
-void ClientCalls::FinishReads() {
-  if (confirming_.empty()) return;
-  const LogIndex applied = protocol_.standing().applied;
-  for (auto number = confirming_.begin(); number != confirming_.end();) {
-    Call* call = calls_.Find(*number);
-    const bool ready = call != nullptr && (call->origin != kNoNode || *call->read()->index <= applied);
-    if (call != nullptr && !ready) {
-      ++number;
-      continue;
+void ReadRounds::AnswerApplied() {
+  if (with_index_.empty()) return;
+  const LogIndex applied = context_.standing().applied;
+  for (auto number = with_index_.begin(); number != with_index_.end();) {
+    if (Call* call = context_.calls.Find(*number); call != nullptr) {
+      const LogIndex index = *call->read()->index;
+      if (call->is_local() && index > applied) {
+        ++number;
+        continue;
+      }
+      responder_.Answer(*call, {.read_index = index});
     }
-    if (call != nullptr) {
-      CallOutcome outcome;
-      outcome.read_index = *call->read()->index;
-      Answer(*call, std::move(outcome));
-    }
-    number = confirming_.erase(number);
+    number = with_index_.erase(number);
   }
 }
 

@@ -36,15 +36,14 @@ std::vector<std::string> TaskSupply::TakeReopened(absl::Time now) {
   return queues;
 }
 
-void TaskSupply::NoteCommand(std::string_view command) {
-  queue::FindNewTasks(command, [this](std::string_view queue, const queue::NewTasks& tasks) {
-    auto coming = forming_.find(queue);
-    if (coming == forming_.end()) coming = forming_.emplace(queue, queue::NewTasks()).first;
-    coming->second.Add(tasks);
+void TaskSupply::NoteCommand(const CommandSummary& command) {
+  for (const auto& [queue, tasks] : command.new_tasks) {
+    queue::NewTasks& coming = forming_[queue];
+    coming.Add(tasks);
     // What holds older tasks back will probably hold these too. They may be of another group, so one lease tries.
     const queue::ReadyCount* hint = HintOf(queue);
-    if (hint != nullptr && hint->backlog > hint->ready) coming->second.count = 1;
-  });
+    if (hint != nullptr && hint->backlog > hint->ready) coming.count = 1;
+  }
 }
 
 void TaskSupply::OnProposed(LogIndex index) {

@@ -1,5 +1,5 @@
 // What the leader knows about the tasks that queues can deliver, so that it proposes only leases that are worth it
-// (rule 18). Pure.
+// (rule "Leases"). Pure.
 //
 // Tasks are *ready* according to the hints of the applied entries. They are *coming* while the entry that adds them is
 // not applied, and no lease follows them in the log. That is a guess: the entry may refuse them, or a limit may hold
@@ -19,7 +19,7 @@
 #include "absl/time/time.h"
 #include "server/queue/outcome.h"
 #include "server/queue/rows/enqueue_parser.h"
-#include "server/replica/calls/call_table.h"
+#include "server/replica/calls/call.h"
 
 namespace fila::replica {
 
@@ -37,8 +37,8 @@ class TaskSupply {
   std::vector<std::string> TakeReopened(absl::Time now);
   absl::Time next_reopening() const { return more_at_.empty() ? absl::InfiniteFuture() : more_at_.begin()->first; }
 
-  // A serialised command joins the entry that is being formed.
-  void NoteCommand(std::string_view command);
+  // A command joins the entry that is being formed.
+  void NoteCommand(const CommandSummary& command);
   // That entry's coming tasks. NoteAsked lowers the numbers, but keeps the queues.
   const TasksByQueue& forming() const { return forming_; }
   void OnProposed(LogIndex index);

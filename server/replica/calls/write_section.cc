@@ -1,16 +1,10 @@
-// Rule 13: the write section. Only a node inside it may bring a batch to the leader's log.
-//
-// Cached mode: the leader has everybody's permission from the start of its epoch, and keeps it. Followers forward their
-// calls to it. This takes no messages.
-//
-// Classic mode: every node whose clients write asks for the section, brings its batch, and leaves once that is
-// committed. The leader asks on behalf of its own clients, leases and releases, and all that nodes in cached mode
-// forward. The leases that hand a batch's new tasks to waiting workers are part of that batch, even a follower's.
+#include "server/replica/calls/write_section.h"
+
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "server/replica/calls/client_calls.h"
 #include "server/replica/log/wire.h"
 
 namespace fila::replica {
@@ -21,92 +15,84 @@ constexpr int kSectionTimeouts = 4;
 
 }  // namespace
 
-// Permissions are valid for one epoch. Calls that wait for the section ask again.
-void ClientCalls::OnEpoch(Epoch epoch) {
-  if (epoch == section_epoch_) return;
-  section_epoch_ = epoch;
-  ForgetSection(epoch.node);
+WriteSection::WriteSection(CallContext* context, Forwarder* forwarder, Batcher* batcher)
+    : context_(*context),
+      forwarder_(*forwarder),
+      batcher_(*batcher),
+      mutex_(context->options().id, context->options().OtherMembers(),
+             classic() ? RicartAgrawala::Permissions::kPerRequest : RicartAgrawala::Permissions::kKept) {}
+
+void WriteSection::OnEpoch(Epoch epoch) {
+  if (epoch == epoch_) return;
+  epoch_ = epoch;
+  Reset(epoch.node);
 }
 
-void ClientCalls::OnEpochLost() { ForgetSection(kNoNode); }
-
-void ClientCalls::OnServing(Epoch epoch) {
-  serving_round_ = epoch.round;
-  supply_ = {};
-  requests_.OnServing(protocol_.standing().commit);
-}
-
-// An epoch has begun, or this node has stopped leading.
-void ClientCalls::ForgetSection(NodeId owner) {
-  section_.Begin(owner);
-  for (const CallNumber number : std::exchange(for_section_, {})) {
-    Call* call = calls_.Find(number);
-    if (call != nullptr && call->state == Call::State::kForSection) calls_.Move(call, Call::State::kWaiting);
+void WriteSection::Reset(NodeId owner) {
+  mutex_.Begin(owner);
+  for (const CallNumber number : std::exchange(for_next_turn_, {})) {
+    Call* call = context_.calls.FindIn(CallState::kForSection, number);
+    if (call != nullptr) context_.calls.Move(*call, CallState::kWaiting);
   }
-  brought_.clear();
-  section_batch_.clear();
-  section_last_index_ = 0;  // that entry may be dropped
+  forwarded_.clear();
+  batcher_.DropOwnTurn();
+  last_index_ = 0;  // that entry may be dropped
 }
 
-// Whether the call must wait for the section before it goes to the leader.
-bool ClientCalls::NeedsSection(Call& call) const {
-  if (call.command_class == CommandClass::kChangeMember) return false;  // it can wait at the leader, and is no batch
-  return options_.mutex_mode == MutexMode::kClassic && call.write() && protocol_.SelfIsMember();
+void WriteSection::Forward(Call& call) {
+  if (call.write() != nullptr) call.write()->in_section = false;  // its last turn is over
+  // Adding or removing a voter can wait at the leader, and is no batch.
+  const bool needs_turn = classic() && call.write() != nullptr && call.command_class != CommandClass::kChangeMember &&
+                          context_.protocol.SelfIsMember();
+  if (!needs_turn) return forwarder_.Forward(call);
+  context_.calls.Move(call, CallState::kForSection);
+  for_next_turn_.push_back(call.number);
 }
 
-void ClientCalls::SendSectionRequest(NodeId to) {
+void WriteSection::SendRequest(NodeId to) {
   peer::v1::Envelope envelope;
-  ToWire(section_epoch_, envelope.mutable_request_cs()->mutable_epoch());
-  envelope.mutable_request_cs()->set_lamport(section_.request().lamport);
-  envelope.mutable_request_cs()->set_life(options_.seed);
-  protocol_.Send(to, std::move(envelope));
+  ToWire(epoch_, envelope.mutable_request_cs()->mutable_epoch());
+  envelope.mutable_request_cs()->set_lamport(mutex_.request().lamport);
+  envelope.mutable_request_cs()->set_life(context_.options().seed);
+  context_.protocol.Send(to, std::move(envelope));
 }
 
-// Repeats the same request to all nodes that have not answered it.
-void ClientCalls::AskForSection() {
-  ask_at_ = now_.monotonic + options_.heartbeat_interval;
-  for (const NodeId id : section_.Missing()) {
-    if (protocol_.Reachable(id) && protocol_.Counts(id)) SendSectionRequest(id);
-  }
-}
-
-void ClientCalls::SendSectionReply(const SectionRequest& request) {
+void WriteSection::SendReply(const SectionRequest& request) {
   peer::v1::Envelope envelope;
-  ToWire(section_epoch_, envelope.mutable_reply_cs()->mutable_epoch());
+  ToWire(epoch_, envelope.mutable_reply_cs()->mutable_epoch());
   envelope.mutable_reply_cs()->set_lamport(request.lamport);
   envelope.mutable_reply_cs()->set_request_life(lives_[request.id].now);
-  envelope.mutable_reply_cs()->set_life(options_.seed);
-  protocol_.Send(request.id, std::move(envelope));
-  Trace(absl::StrCat("reply_cs to=", ToInt(request.id), " ts=", request.lamport));
+  envelope.mutable_reply_cs()->set_life(context_.options().seed);
+  context_.protocol.Send(request.id, std::move(envelope));
+  context_.step.Trace(absl::StrCat("reply_cs to=", ToInt(request.id), " ts=", request.lamport));
 }
 
-void ClientCalls::OnRequestCs(NodeId from, const peer::v1::RequestCs& request) {
+void WriteSection::OnRequest(NodeId from, const peer::v1::RequestCs& request) {
   const Epoch epoch = FromWire(request.epoch());
-  if (epoch < section_epoch_) return;
+  if (epoch < epoch_) return;
   // Answer even a node that is no member according to this node's log. Its new disk may have been admitted already, and
   // without this answer it would hold up every write. The asker decides whose replies count.
   if (!NoteLife(from, request.life())) return;
   OnEpoch(epoch);  // the asker may follow an epoch that is new to this node
-  if (step_.Planted(PlantedBug::kMutexIgnoresOrder)) {
-    return SendSectionReply({.lamport = request.lamport(), .id = from});
-  }
-  switch (section_.OnRequest(from, request.lamport())) {
+  const SectionRequest theirs{.lamport = request.lamport(), .id = from};
+  if (context_.step.Planted(PlantedBug::kMutexIgnoresOrder)) return SendReply(theirs);
+  switch (mutex_.OnRequest(from, request.lamport())) {
     case RicartAgrawala::Answer::kReplyAndAskAgain:
-      SendSectionReply({.lamport = request.lamport(), .id = from});
-      return SendSectionRequest(from);
+      SendReply(theirs);
+      return SendRequest(from);
     case RicartAgrawala::Answer::kReply:
-      return SendSectionReply({.lamport = request.lamport(), .id = from});
+      return SendReply(theirs);
     case RicartAgrawala::Answer::kDefer:
-      return Trace(absl::StrCat("mutex_deferred from=", ToInt(from), " ts=", request.lamport()));
+      return context_.step.Trace(absl::StrCat("mutex_deferred from=", ToInt(from), " ts=", request.lamport()));
     case RicartAgrawala::Answer::kDeferred:
       return;
   }
 }
 
-void ClientCalls::OnReplyCs(NodeId from, const peer::v1::ReplyCs& reply) {
-  if (FromWire(reply.epoch()) != section_epoch_ || !protocol_.Counts(from)) return;
-  if (reply.request_life() != options_.seed || !NoteLife(from, reply.life())) return;
-  section_.OnReply(from, reply.lamport());
+void WriteSection::OnReply(NodeId from, const peer::v1::ReplyCs& reply) {
+  if (FromWire(reply.epoch()) != epoch_ || !context_.protocol.Counts(from)) return;
+  if (reply.request_life() != context_.options().seed || !NoteLife(from, reply.life())) return;
+  mutex_.OnReply(from, reply.lamport());
 }
 
 // A new process does not know which permission the one before it gave, and its Lamport clock starts again. So forget
@@ -115,95 +101,127 @@ void ClientCalls::OnReplyCs(NodeId from, const peer::v1::ReplyCs& reply) {
 // Such a message may even be the first that this node hears of the old process, after the new one was heard. Then the
 // old process looks like the newer one, until `echo` proves the new one alive: a process that is gone can't echo a
 // heartbeat that was sent after its end.
-bool ClientCalls::NoteLife(NodeId id, uint64_t life, uint64_t echo) {
+bool WriteSection::NoteLife(NodeId id, uint64_t life, uint64_t echo) {
   Life& known = lives_[id];
   if (life == known.now) return true;
   if (life == known.before && echo < known.noted_at) return false;
-  known = {.now = life, .before = known.now, .noted_at = protocol_.monitor().UpcomingSequence(id)};
-  if (!step_.Planted(PlantedBug::kPermissionSurvivesRestart)) section_.Forget(id);
+  known = {.now = life, .before = known.now, .noted_at = context_.protocol.monitor().UpcomingSequence(id)};
+  if (!context_.step.Planted(PlantedBug::kPermissionSurvivesRestart)) mutex_.Forget(id);
   return true;
 }
 
-// Enters the section if there is something to bring, and leaves it when that is done.
-void ClientCalls::RunSection() {
-  const Standing standing = protocol_.standing();
-  if (section_.held() && SectionDone(standing)) ReleaseSection();
-  const bool serving = standing.leader && standing.leader->serving && standing.leader->epoch == section_epoch_;
-  if (!serving || (section_.phase() == RicartAgrawala::Phase::kIdle && !SectionWanted(standing))) return;
-  if (section_.phase() == RicartAgrawala::Phase::kIdle) {
-    section_.Want(step_.lamport.Tick());
-    wanted_at_ = now_.monotonic;
-    if (!section_.Missing().empty()) {
-      Trace(absl::StrCat("request_cs ts=", section_.request().lamport, " epoch=", ToString(section_epoch_)));
-      ask_at_ = now_.monotonic;
+void WriteSection::Run() {
+  const Standing standing = context_.standing();
+  if (mutex_.held() && TurnIsOver(standing)) Leave();
+  if (standing.leader && standing.leader->serving && standing.leader->epoch == epoch_) {
+    if (mutex_.phase() == RicartAgrawala::Phase::kIdle && HasWork(standing)) Want();
+    if (wanted()) TryToEnter(standing);
+  }
+  if (standing.admits) ProposeTurns();
+}
+
+bool WriteSection::HasWork(const Standing& standing) {
+  if (standing.serves()) return standing.admits && batcher_.has_admitted();
+  while (!for_next_turn_.empty() && context_.calls.Find(for_next_turn_.front()) == nullptr) for_next_turn_.pop_front();
+  return !for_next_turn_.empty();
+}
+
+void WriteSection::Want() {
+  mutex_.Want(context_.step.lamport.Tick());
+  wanted_at_ = context_.now();
+  if (mutex_.Missing().empty()) return;
+  context_.step.Trace(absl::StrCat("request_cs ts=", mutex_.request().lamport, " epoch=", ToString(epoch_)));
+  ask_at_ = context_.now();
+}
+
+void WriteSection::TryToEnter(const Standing& standing) {
+  const absl::Time now = context_.now();
+  if (now >= ask_at_) {  // repeat the same request to all nodes that have not answered it
+    ask_at_ = now + context_.options().heartbeat_interval;
+    for (const NodeId id : mutex_.Missing()) {
+      if (context_.protocol.Reachable(id) && context_.protocol.Counts(id)) SendRequest(id);
     }
   }
-  if (section_.phase() != RicartAgrawala::Phase::kWanted) return;
-  if (now_.monotonic >= ask_at_) AskForSection();
-  if (!section_.TryEnter(NotWaitedFor(), protocol_.SectionQuorum())) return;
-  step_.effects.section_wait = now_.monotonic - wanted_at_;
-  held_until_ = now_.monotonic + kSectionTimeouts * options_.prepare_timeout;
-  if (options_.mutex_mode == MutexMode::kClassic) TakeSectionBatch(standing);
+  if (!mutex_.TryEnter(NotWaitedFor(), context_.protocol.SectionQuorum())) return;
+  context_.step.effects.section_wait = now - wanted_at_;
+  held_until_ = now + kSectionTimeouts * context_.options().prepare_timeout;
+  if (!classic()) return;
+  // Everything that is waiting now is this turn's batch. Later calls have to wait for the next turn.
+  if (standing.serves()) {
+    batcher_.BeginOwnTurn();
+  } else {
+    ForwardTurn();
+  }
 }
 
 // Nodes that seem to be gone. Also nodes that are heard but hear nothing themselves, so they can't answer.
-std::set<NodeId> ClientCalls::NotWaitedFor() const {
+std::set<NodeId> WriteSection::NotWaitedFor() const {
   std::set<NodeId> absent;
-  const HeartbeatMonitor& monitor = protocol_.monitor();
-  const bool asked_long_ago = now_.monotonic >= wanted_at_ + options_.heartbeat_timeout;
-  for (const NodeId id : section_.Missing()) {
-    const bool deaf = asked_long_ago && !monitor.LinkUp(id, now_.monotonic);
-    if (deaf || monitor.Suspected(id, now_.monotonic) || !protocol_.Counts(id)) absent.insert(id);
+  const absl::Time now = context_.now();
+  const HeartbeatMonitor& monitor = context_.protocol.monitor();
+  const bool asked_long_ago = now >= wanted_at_ + context_.options().heartbeat_timeout;
+  for (const NodeId id : mutex_.Missing()) {
+    const bool deaf = asked_long_ago && !monitor.LinkUp(id, now);
+    if (deaf || monitor.Suspected(id, now) || !context_.protocol.Counts(id)) absent.insert(id);
   }
   return absent;
 }
 
-bool ClientCalls::SectionWanted(const Standing& standing) {
-  if (standing.serves()) return standing.admits && !admitted_.empty();
-  while (!for_section_.empty() && calls_.Find(for_section_.front()) == nullptr) for_section_.pop_front();
-  return !for_section_.empty();
-}
-
-// Whether this node should leave: its batch is committed and, in cached mode, another node has asked. A follower also
-// leaves if its batch takes too long, so that it does not lock out the others.
-bool ClientCalls::SectionDone(const Standing& standing) {
-  if (standing.serves()) {
-    const bool asked = options_.mutex_mode == MutexMode::kClassic || section_.HasDeferred();
-    return asked && section_batch_.empty() && standing.commit >= section_last_index_;
-  }
-  const auto ended = [this](CallNumber number) {
-    const Call* call = calls_.Find(number);
-    return call == nullptr || call->state != Call::State::kForwarded;
-  };
-  while (!brought_.empty() && ended(brought_.front())) brought_.pop_front();
-  return brought_.empty() || now_.monotonic >= held_until_;
-}
-
-void ClientCalls::ReleaseSection() {
-  const std::vector<SectionRequest> deferred = section_.Release();
-  brought_.clear();
-  Trace(absl::StrCat("release_cs ts=", section_.request().lamport, " deferred=", deferred.size()));
-  for (const SectionRequest& request : deferred) SendSectionReply(request);
-}
-
-// Everything that is waiting now is this turn's batch. Later calls have to wait for the next turn.
-void ClientCalls::TakeSectionBatch(const Standing& standing) {
-  if (standing.serves()) {
-    section_batch_ = std::exchange(admitted_, {});
-    return;
-  }
+void WriteSection::ForwardTurn() {
+  const Limits& limits = context_.options().limits;
   uint64_t bytes = 0;
-  while (!for_section_.empty() && brought_.size() < options_.limits.batch_commands &&
-         bytes < options_.limits.batch_bytes) {
-    const CallNumber number = for_section_.front();
-    for_section_.pop_front();
-    Call* call = calls_.Find(number);
+  while (!for_next_turn_.empty() && forwarded_.size() < limits.batch_commands && bytes < limits.batch_bytes) {
+    Call* call = context_.calls.Find(for_next_turn_.front());
+    for_next_turn_.pop_front();
     if (call == nullptr) continue;
     bytes += call->command.size();
     call->write()->in_section = true;
-    Forward(*call);
-    brought_.push_back(number);
+    forwarder_.Forward(*call);
+    forwarded_.push_back(call->number);
   }
+}
+
+void WriteSection::ProposeTurns() {
+  batcher_.ProposeFollowersTurn();
+  if (!mutex_.held() || (!classic() && mutex_.HasDeferred())) return;  // it is another node's turn
+  const LogIndex last_index = classic() ? batcher_.ProposeOwnTurn() : batcher_.ProposeAdmitted();
+  if (last_index != 0) last_index_ = last_index;
+}
+
+// A turn is over once its batch is committed and, in cached mode, another node has asked. A follower also leaves if its
+// batch takes too long, so that it does not lock out the others.
+bool WriteSection::TurnIsOver(const Standing& standing) {
+  if (standing.serves()) {
+    return (classic() || mutex_.HasDeferred()) && batcher_.own_turn_done() && standing.commit >= last_index_;
+  }
+  while (!forwarded_.empty() && context_.calls.FindIn(CallState::kForwarded, forwarded_.front()) == nullptr) {
+    forwarded_.pop_front();
+  }
+  return forwarded_.empty() || context_.now() >= held_until_;
+}
+
+void WriteSection::Leave() {
+  const std::vector<SectionRequest> deferred = mutex_.Release();
+  forwarded_.clear();
+  context_.step.Trace(absl::StrCat("release_cs ts=", mutex_.request().lamport, " deferred=", deferred.size()));
+  for (const SectionRequest& request : deferred) SendReply(request);
+}
+
+absl::Time WriteSection::NextWake() const {
+  if (mutex_.held()) return context_.IfAhead(held_until_);
+  if (!wanted()) return absl::InfiniteFuture();
+  absl::Time wake = context_.IfAhead(ask_at_);
+  for (const NodeId id : mutex_.Missing()) {
+    wake = std::min(wake, context_.IfAhead(context_.protocol.monitor().SuspectedFrom(id)));
+  }
+  return wake;
+}
+
+void WriteSection::Describe(View* view) const {
+  view->in_section = mutex_.held();
+  view->section_wanted = wanted();
+  view->section_epoch = epoch_;
+  view->section_without = mutex_.entered_without();
 }
 
 }  // namespace fila::replica

@@ -246,7 +246,7 @@ void Replica::Impl::Establish() {
                      .adopted_last_index = log_.last_index(),
                      .since = now_.monotonic,
                      .handed_over = handed_over};
-  calls_.OnEpoch(epoch);
+  calls_.section().OnEpoch(epoch);
   for (auto& [id, peer] : peers_) {
     peer.flow = Flow::kProbe;
     peer.read.reset();

@@ -58,7 +58,9 @@ Effects Replica::Impl::Step(const Now& now, Event event) {
         if constexpr (requires { RecoverFor(e); }) {
           if (!RecoverFor(e)) return;
         }
-        if constexpr (requires { calls_.On(e); }) {
+        if constexpr (requires { calls_.intake().On(e); }) {
+          calls_.intake().On(e);
+        } else if constexpr (requires { calls_.On(e); }) {
           calls_.On(e);
         } else if constexpr (requires { this->On(e); }) {
           On(e);
@@ -217,9 +219,9 @@ void Replica::Impl::Receive(NodeId from, peer::v1::Envelope& envelope, Came came
     case Body::kLeaderAnnounce:
       return OnLeaderAnnounce(from, envelope.leader_announce());
     case Body::kRequestCs:
-      return calls_.OnRequestCs(from, envelope.request_cs());
+      return calls_.section().OnRequest(from, envelope.request_cs());
     case Body::kReplyCs:
-      return calls_.OnReplyCs(from, envelope.reply_cs());
+      return calls_.section().OnReply(from, envelope.reply_cs());
     case Body::kHandoverRequest:
       return OnHandoverRequest(from, envelope.handover_request());
     case Body::kHandover:
@@ -227,11 +229,11 @@ void Replica::Impl::Receive(NodeId from, peer::v1::Envelope& envelope, Came came
     case Body::kForward:
       if (envelope.forward().read_index()) peers_.at(from).onlookers.OnRead(now_.monotonic);
       if (!envelope.forward().has_dequeue()) peers_.at(from).onlookers.OnWrite(now_.monotonic);
-      return calls_.OnForward(from, *envelope.mutable_forward());
+      return calls_.intake().OnForward(from, *envelope.mutable_forward());
     case Body::kForwardReply:
-      return calls_.OnForwardReply(from, *envelope.mutable_forward_reply());
+      return calls_.forwarder().OnReply(from, *envelope.mutable_forward_reply());
     case Body::kForwardCancel:
-      return calls_.OnForwardCancel(from, envelope.forward_cancel());
+      return calls_.intake().OnForwardCancel(from, envelope.forward_cancel());
     case Body::kTimeRequest:
       return time_.OnRequest(from, envelope.time_request());
     case Body::kTimeReply:
@@ -256,7 +258,7 @@ void Replica::Impl::On(PeerConnected& event) {
   peers_.at(event.peer).heartbeat.reset();  // it may be a new process, or have a new disk
   witness_.OnNewStream(event.peer);
   guard_.OnNewStream(event.peer);
-  calls_.OnPeerConnected();
+  calls_.section().OnPeerConnected();
   if (!started_) return;
   SendHeartbeat(event.peer, false);
   OnNewPath(event.peer);
@@ -268,7 +270,7 @@ void Replica::Impl::OnNewPath(NodeId id) {
   if (leader() && leader()->epoch.node == id) {
     AskForSync();
     report_again_ = true;
-    calls_.ForwardAgain();
+    calls_.forwarder().RetryAll();
   }
   if (Leading()) peers_.at(id).flow = Flow::kProbe;
 }
@@ -276,14 +278,14 @@ void Replica::Impl::OnNewPath(NodeId id) {
 // The peer's process may be a new one, which knows nothing of the messages in flight.
 void Replica::Impl::OnLost(NodeId id) {
   peers_.at(id).flow = Flow::kProbe;
-  calls_.DropCallsOf(id);
+  calls_.intake().DropCallsOf(id);
 }
 
 // If the leader's messages switch to a relay, answers that were in flight on the old path may be lost.
 void Replica::Impl::NotePath(NodeId from, Came came) {
   const Came before = std::exchange(peers_.at(from).came, came);
   if (before == came || came == Came::kDirectly || !leader() || leader()->epoch.node != from) return;
-  calls_.OnAnswersLost();
+  calls_.forwarder().OnAnswersLost();
 }
 
 // When the next Drained may have something to do. Checks that are not listed here run with each heartbeat, which is

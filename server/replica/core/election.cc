@@ -32,7 +32,7 @@ void Replica::Impl::HeardLeader(Epoch epoch, bool serving) {
   if (is_new) {
     leader = KnownLeader{.epoch = epoch};
     sync_asked_at_ = absl::InfinitePast();  // a request to another leader does not count
-    calls_.OnEpoch(epoch);
+    calls_.section().OnEpoch(epoch);
   }
   leader->serving = leader->serving || serving;
   bully_.OnLeader(epoch.node);
@@ -40,7 +40,7 @@ void Replica::Impl::HeardLeader(Epoch epoch, bool serving) {
   if (!now_serving) return;
   election_not_before_ = now_.monotonic;  // no need to wait any longer
   Trace(absl::StrCat("leader_announce_received leader=", ToInt(epoch.node), " epoch=", ToString(epoch)));
-  calls_.ForwardAgain();
+  calls_.forwarder().RetryAll();
 }
 
 void Replica::Impl::OnLeaderAnnounce(NodeId from, const peer::v1::LeaderAnnounce& announce) {
@@ -85,14 +85,14 @@ void Replica::Impl::CheckLeader() {
 void Replica::Impl::StepDown(const char* why) {
   if (Leading()) {
     Trace(absl::StrCat("leader_stepped_down epoch=", ToString(leader()->epoch), " reason=", why));
-    calls_.OnEpochLost();
+    calls_.section().OnEpochLost();
   }
   if (candidacy()) staging_.reset();
   if (!Following()) role_ = Follower{};
   handover_.reset();
   bully_.Reset();
   pump_at_ = absl::InfiniteFuture();
-  calls_.ReturnToWaiting();
+  calls_.OnSteppedDown();
 }
 
 // Rule 2. Runs while no leader is known. In the end this node is the nominee, or waits for a higher one to lead.

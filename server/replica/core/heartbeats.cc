@@ -146,7 +146,7 @@ void Replica::Impl::OnHeartbeat(NodeId from, const peer::v1::Heartbeat& heartbea
   // process prove that it lives.
   const bool another = !links_.monitor().IsLife(from, beat.life);
   const bool news = links_.monitor().HeardHeartbeat(from, beat, now_.monotonic, came);
-  if (!calls_.NoteLife(from, beat.life, links_.monitor().Echoed(beat))) return;
+  if (!calls_.section().NoteLife(from, beat.life, links_.monitor().Echoed(beat))) return;
   // The peer's process is a new one, and no stream broke to show that.
   if (!links_.connected(from) && another) OnLost(from);
   if (!news) return;

@@ -180,7 +180,7 @@ void Replica::Impl::StartServing() {
     envelope.mutable_leader_announce()->set_preempted(preempted);
     Send(id, std::move(envelope));
   }
-  calls_.ForwardAgain();
+  calls_.forwarder().RetryAll();
 }
 
 void Replica::Impl::OnSyncRequest(NodeId from, const peer::v1::SyncRequest& request) {

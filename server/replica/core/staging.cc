@@ -124,7 +124,7 @@ void Replica::Impl::AdoptStaged() {
   if (staged.from == AdoptLog::Base::kState) copier_.InstallAfter(disk_.last_position());
   progress_at_ = now_.monotonic;
   NoteConfiguration();
-  calls_.ResubmitDropped();
+  calls_.OnLogAdopted();
 }
 
 }  // namespace fila::replica
