@@ -27,6 +27,16 @@ def links_lead_to_headings(tree):
                 yield f"{path}: {page} has no heading #{anchor}"
 
 
+def cited_rules_exist(tree):
+    """Code cites a rule by its name in bold in the protocol, or by its heading in the rules for tasks."""
+    names = {*re.findall(r"\*\*(.+?)\.?\*\*", tree.get("docs/internals/protocol.md", "")),
+             *re.findall(r"^#+ (.*)", tree.get("docs/internals/task-rules.md", ""), re.M)}
+    for path in sorted(path for path in tree if path.endswith((".h", ".cc"))):
+        comments = " ".join(re.findall(r"// *(.*)", tree[path]))
+        for cited in re.findall(r'\b[Rr]ules? ((?:"[^"]+"(?:, | and )?)+)', comments):
+            yield from (f'{path}: no rule is called "{name}"' for name in re.findall(r'"([^"]+)"', cited) if name not in names)
+
+
 def alerts_name_their_runbooks(tree):
     _, *alerts = tree[ALERTS].split("- alert: ")
     if not alerts:

@@ -12,6 +12,7 @@ sys.path.append(f"{sys.path[0]}/..")
 import anchors
 import circles
 import classes
+import layout
 import lists
 import rules
 import sharing
@@ -20,11 +21,12 @@ from harness import TOP, Failed, Skipped, run
 RULES = (*rules.ALL, lists.every_suite_is_listed, lists.the_plain_run_needs_one_build, lists.areas_are_documented,
          lists.short_tests_exist, lists.unlinted_files_exist, sharing.tests_use_the_harness,
          anchors.links_lead_to_headings, circles.typescript_has_no_import_circle,
-         anchors.alerts_name_their_runbooks, classes.classes_have_one_job)
+         anchors.alerts_name_their_runbooks, classes.classes_have_one_job, anchors.cited_rules_exist,
+         layout.folders_stay_small, layout.includes_point_one_way)
 
 
-def class_with(methods, more="", name="X"):
-    return f"class {name} final : public Y<int> {{\n public:\n{more}\n" + "void F();\n" * methods + "};"
+def class_with(methods, more="", name="X", fields=0):
+    return f"class {name} final : public Y<int> {{\n public:\n{more}\n" + "void F();\n" * methods + "int f_ = 0;\n" * fields + "};"
 
 
 # What each rule must find: (rule, path, text with a violation, text without one[, other files]).
@@ -65,13 +67,29 @@ PLANTED = [
     (rules.headers_are_the_manual, "common/x.h", "// X.\n#ifndef X_H\n", "// X.\n#ifndef FILA_COMMON_X_H_\n"),
     (rules.files_hold_one_idea, "common/x.cc", "\n" * rules.FILE_LINES_MAX, "\n"),
     (rules.files_hold_one_idea, "common/x.cc", "x" * (rules.COLUMNS_MAX + 1), "x" * rules.COLUMNS_MAX),
-    *((classes.classes_have_one_job, "server/x.cc", class_with(classes.METHODS_MAX, method), class_with(classes.METHODS_MAX, other))
+    *((classes.classes_have_one_job, "server/x.cc", class_with(classes.SIZE_MAX.methods, method), class_with(classes.SIZE_MAX.methods, other))
       for method, other in (("virtual std::vector<int> G(int a = {}) const = 0;", "std::function<void(int)> g_ = Make();"),
                             ("char G() { return '}'; }", 'const char* g_ = "} G();";  // void G();'),
                             ("bool operator<(const X&) const;", "X& operator=(const X&) = delete;"),
                             ("X() : a_{1'000}, b_(2'000) {}", "struct Z { void G(); }; int a_ ABSL_GUARDED_BY(mutex_);"))),
-    *((classes.classes_have_one_job, path, class_with(most + 1, name=name), class_with(most, name=name))
-      for (path, name), most in classes.CEILINGS.items()),
+    *((classes.classes_have_one_job, "server/x.cc", class_with(0, field, fields=classes.SIZE_MAX.fields),
+       class_with(0, other, fields=classes.SIZE_MAX.fields))
+      for field, other in (("Y& y_;", "int y() const { return y_; }"), ("std::map<int, int> m_{{1, 2}};", "struct Z { int z_; };"),
+                           ("std::function<void(int)> g_ = Make();", "X() : a_{1}, b_{2} {}"),
+                           ("char c_[4] ABSL_GUARDED_BY(mutex_);", "static constexpr int kMax = 1;"))),
+    *((classes.classes_have_one_job, path, class_with(most.methods + methods, name=name, fields=most.fields + fields),
+       class_with(most.methods, name=name, fields=most.fields))
+      for (path, name), most in (*classes.CEILINGS.items(), (("server/replica/calls/x.h", "X"), classes.SMALL_SIZE_MAX))
+      for methods, fields in ((1, 0), (0, 1))),
+    (anchors.cited_rules_exist, "server/x.cc", '// Rules "Bully" and\n// "Buly".', '// Rules "Bully" and\n// "Order".',
+     {"docs/internals/protocol.md": "2. **Bully.** A", "docs/internals/task-rules.md": "## Order"}),
+    *((layout.includes_point_one_way, path, bad, good, others) for path, bad, good, others in (
+        ("server/a/x.cc", '#include "server/a/b/y.h"', '#include "server/a/x.h"',
+         {"server/a/x.h": "", "server/a/b/y.h": '#include "server/a/x.h"'}),
+        ("server/web/page/a/x.js", 'import {y} from "../b/y.js";', 'import {z} from "./z.js";',
+         {"server/web/page/a/z.js": "", "server/web/page/b/y.js": 'import "../a/z.js";'}),
+        ("client/python/fila/_a/x.py", "def f():\n    from .._b import y", "from . import z",
+         {"client/python/fila/_a/z.py": "", "client/python/fila/_b/y.py": "import fila._a.z"}))),
     (rules.comments_are_whole, "common/x.h", "// - A task without an id\n// gets\n//   one here.", "// - A task without an id gets\n// - one."),
     (rules.comments_are_whole, "common/x.cc", "// --- Rows\n// -------", "// Rows.\n// - one"),
     (rules.documents_link_to_what_exists, "README.md", "[a](docs/ABSENT.md)", "[a](README.md) [b](https://a.b/c.md)"),
@@ -149,6 +167,13 @@ def a_formatter_that_dies_is_noticed(tree):
     return [] if clang_format(tree, "false") else ["a formatter that fails without a word passes"]
 
 
+def a_full_folder_is_noticed(_):
+    def found(files):
+        return len(list(layout.folders_stay_small({f"server/a/{n}.h": "" for n in range(files)})))
+    counts = found(layout.FOLDER_FILES_MAX), found(layout.FOLDER_FILES_MAX + 1)
+    return [] if counts == (0, 1) else [f"at the limit and one above it, it found {counts}"]
+
+
 def buf_lint(_):
     return output_of([tool("buf"), "lint"])
 
@@ -178,7 +203,8 @@ def main():
     tests += [(f"Format.{rule.__name__}", rule) for rule in (clang_format, alert_rules)]
     tests += [("Protos.buf_lint", buf_lint), ("Planted.dead_formatter", a_formatter_that_dies_is_noticed)]
     tests += [(f"Planted.{case[0].__name__}/{n}", planted(*case)) for n, case in enumerate(PLANTED)]
-    uncovered = set(RULES) - {case[0] for case in PLANTED}
+    tests.append(("Planted.full_folder", a_full_folder_is_noticed))
+    uncovered = set(RULES) - {case[0] for case in PLANTED} - {layout.folders_stay_small}
     tests.append(("Planted.every_rule_is_tested", lambda _: [rule.__name__ for rule in uncovered]))
     sys.exit(run({name: functools.partial(check, test, tree) for name, test in tests}))
 
