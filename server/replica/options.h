@@ -91,7 +91,7 @@ struct Options {
   // the leader holds enqueues for a fuller batch (calls/gathering.h). Zero turns all three off.
   absl::Duration gather_interval = absl::Milliseconds(4);
   // Under light load, the first two can wait this long, and so can a new commit index. That doesn't hold for a follower
-  // that has Onlookers.
+  // that has RecentReaders.
   absl::Duration relaxed_interval = absl::Milliseconds(40);
   absl::Duration time_sync_interval = absl::Seconds(5);
   // How often a node writes down the clocks (rule 17) and what its peers have claimed (rule 14).

@@ -31,7 +31,7 @@ void Replica::Impl::ApplyCommitted() {
   if (disk_.state().accepted != accepted_ || reads_.IsPending(PendingRead::Purpose::kApply)) return;
   if (copier_.BlocksApplying()) return;
   const LogIndex end = std::min(commit_, IntactThrough(disk_.state().last_index));
-  if (onlookers_.Present(now_.monotonic)) {
+  if (readers_.Present(now_.monotonic)) {
     apply_not_before_ = std::min(apply_not_before_, now_.monotonic + options_.gather_interval);
   }
   // A follower on which no call waits lets a few entries gather, and applies them together.
@@ -50,7 +50,7 @@ void Replica::Impl::ApplyCommitted() {
 }
 
 void Replica::Impl::HandToApply(Entry entry) {
-  const bool relaxed = !onlookers_.Present(now_.monotonic) && entry.body->size() <= options_.limits.relaxed_bytes;
+  const bool relaxed = !readers_.Present(now_.monotonic) && entry.body->size() <= options_.limits.relaxed_bytes;
   apply_not_before_ = now_.monotonic + (relaxed ? options_.relaxed_interval : options_.gather_interval);
   to_apply_.Give(entry.header.index, entry.body->size(), now_.monotonic);
   const bool wanted = calls_.AwaitsResultOf(entry.header.index);

@@ -51,8 +51,8 @@ Replica::Impl::Impl(Options options, Recovered recovered)
 Effects Replica::Impl::Step(const Now& now, Event event) {
   now_ = now;
   if (std::holds_alternative<Stop>(event)) Remember();
-  if (std::holds_alternative<SubmitRead>(event)) onlookers_.OnRead(now_.monotonic);
-  if (std::holds_alternative<SubmitCommand>(event)) onlookers_.OnWrite(now_.monotonic);
+  if (std::holds_alternative<SubmitRead>(event)) readers_.OnRead(now_.monotonic);
+  if (std::holds_alternative<SubmitCommand>(event)) readers_.OnWrite(now_.monotonic);
   std::visit(
       [this](auto& e) {
         if constexpr (requires { RecoverFor(e); }) {
@@ -227,8 +227,8 @@ void Replica::Impl::Receive(NodeId from, peer::v1::Envelope& envelope, Came came
     case Body::kHandover:
       return OnHandover(from, envelope.handover());
     case Body::kForward:
-      if (envelope.forward().read_index()) peers_.at(from).onlookers.OnRead(now_.monotonic);
-      if (!envelope.forward().has_dequeue()) peers_.at(from).onlookers.OnWrite(now_.monotonic);
+      if (envelope.forward().read_index()) peers_.at(from).readers.OnRead(now_.monotonic);
+      if (!envelope.forward().has_dequeue()) peers_.at(from).readers.OnWrite(now_.monotonic);
       return calls_.intake().OnForward(from, *envelope.mutable_forward());
     case Body::kForwardReply:
       return calls_.forwarder().OnReply(from, *envelope.mutable_forward_reply());

@@ -480,7 +480,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   int64_t next_due_us_ = 0;
   absl::Time due_proposed_at_ = absl::InfinitePast();
   absl::Time pump_at_ = absl::InfiniteFuture();  // when a message that Pump has put off is due
-  Onlookers onlookers_;
+  RecentReaders readers_;
   absl::Time apply_not_before_ = absl::InfinitePast();  // unless somebody waits for it
 };
 

@@ -13,7 +13,7 @@ namespace {
 
 constexpr absl::Duration kPauseWhileSparing = absl::Milliseconds(50);
 
-// How long a new commit index waits for the next PREPARE before it is sent alone, to a follower with onlookers.
+// How long a new commit index waits for the next PREPARE before it is sent alone, to a follower with recent readers.
 constexpr absl::Duration kSendCommitAfter = absl::Milliseconds(3);
 
 }  // namespace

@@ -18,8 +18,8 @@
 #include "server/replica/calls/protocol.h"
 #include "server/replica/log/log.h"
 #include "server/replica/replica.h"
-#include "server/replica/state/onlookers.h"
 #include "server/replica/state/prepare_timer.h"
+#include "server/replica/state/recent_readers.h"
 #include "server/replica/state/stall_watch.h"
 
 namespace fila::replica {
@@ -56,7 +56,7 @@ struct Peer {
   SentSync sync;
   LogIndex sent_commit = 0;
   absl::Time lacks_commit_since;  // if sent_commit is behind
-  Onlookers onlookers;
+  RecentReaders readers;
   PrepareTimer timer;
   absl::Time handover_failed_at = absl::InfinitePast();
   std::optional<uint64_t> read;    // the ReadLog that its SYNC waits for
@@ -67,7 +67,7 @@ struct Peer {
   // Whether it needs entries and the commit index soon, even under light load. Until it knows that the newest
   // configuration is committed, it may be unable to elect another leader.
   bool IsAwaited(LogIndex configuration, absl::Time now) const {
-    return onlookers.Present(now) || sent_commit < configuration;
+    return readers.Present(now) || sent_commit < configuration;
   }
 };
 

@@ -1,6 +1,6 @@
-// Tells whether clients may look at a node's own task state, which must then stay current (rule 10). Pure.
-#ifndef FILA_SERVER_REPLICA_STATE_ONLOOKERS_H_
-#define FILA_SERVER_REPLICA_STATE_ONLOOKERS_H_
+// Tells whether clients may read a node's own task state, which must then stay current (rule "Prepare"). Pure.
+#ifndef FILA_SERVER_REPLICA_STATE_RECENT_READERS_H_
+#define FILA_SERVER_REPLICA_STATE_RECENT_READERS_H_
 
 #include <algorithm>
 
@@ -9,7 +9,7 @@
 namespace fila::replica {
 
 // Not thread-safe.
-class Onlookers {
+class RecentReaders {
  public:
   // A WaitTask call begins with a linearizable read, and then watches the node's state for up to a minute.
   void OnRead(absl::Time now) { until_ = now + absl::Minutes(1); }
@@ -23,4 +23,4 @@ class Onlookers {
 
 }  // namespace fila::replica
 
-#endif  // FILA_SERVER_REPLICA_STATE_ONLOOKERS_H_
+#endif  // FILA_SERVER_REPLICA_STATE_RECENT_READERS_H_
