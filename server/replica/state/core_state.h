@@ -18,7 +18,7 @@
 #include "server/replica/calls/protocol.h"
 #include "server/replica/log/log.h"
 #include "server/replica/replica.h"
-#include "server/replica/state/prepare_timer.h"
+#include "server/replica/replication/prepare_timer.h"
 #include "server/replica/state/recent_readers.h"
 #include "server/replica/state/stall_watch.h"
 

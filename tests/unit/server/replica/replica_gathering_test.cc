@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "server/replica/calls/gathering.h"
-#include "server/replica/state/prepare_timer.h"
+#include "server/replica/replication/prepare_timer.h"
 
 namespace fila::replica {
 namespace {

@@ -1,6 +1,7 @@
-// Measures how long one follower takes to prepare an entry, from the PREPARE to its PREPARE_OK (rule 10). Pure.
-#ifndef FILA_SERVER_REPLICA_STATE_PREPARE_TIMER_H_
-#define FILA_SERVER_REPLICA_STATE_PREPARE_TIMER_H_
+// Measures how long one follower takes to prepare an entry, from the PREPARE to its PREPARE_OK (rule "Prepare").
+// Pure.
+#ifndef FILA_SERVER_REPLICA_REPLICATION_PREPARE_TIMER_H_
+#define FILA_SERVER_REPLICA_REPLICATION_PREPARE_TIMER_H_
 
 #include <algorithm>
 
@@ -42,4 +43,4 @@ class PrepareTimer {
 
 }  // namespace fila::replica
 
-#endif  // FILA_SERVER_REPLICA_STATE_PREPARE_TIMER_H_
+#endif  // FILA_SERVER_REPLICA_REPLICATION_PREPARE_TIMER_H_
