@@ -250,7 +250,6 @@ void Replica::Impl::Establish() {
   for (auto& [id, peer] : peers_) {
     peer.flow = Flow::kProbe;
     peer.read.reset();
-    peer.answered_sequence = 0;
     peer.sent_commit = 0;
     peer.sync = {};
     peer.timer = {};

@@ -169,10 +169,10 @@ void Replica::Impl::On(PeerMessage& event) {
 void Replica::Impl::OnNewDisk(NodeId id) {
   Peer& peer = peers_.at(id);
   peer.heartbeat.reset();
-  peer.answered_sequence = 0;
   peer.known_commit = 0;
   peer.last_led = {};  // an old copy that ran alone may have led epochs that the cluster has yet to reach
   peer.joining_traced = false;
+  if (Leading()) leadership()->echoed.erase(id);
   guard_.ForgetHashOf(id);
 }
 

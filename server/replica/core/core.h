@@ -69,6 +69,7 @@
 #include "server/replica/replica.h"
 #include "server/replica/state/address_book.h"
 #include "server/replica/state/core_state.h"
+#include "server/replica/state/failed_handovers.h"
 #include "server/replica/state/heartbeat_pace.h"
 #include "server/replica/state/lag_watch.h"
 #include "server/replica/state/time_sync.h"
@@ -457,6 +458,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   Witness witness_{&metadata_.claims, &voters_};
   DivergenceGuard guard_{{step_, metadata_, log_, accepted_, commit_, disk_, voters_, role_, links_, time_, peers_}};
   std::optional<Handover> handover_;
+  FailedHandovers failed_handovers_;
   std::optional<Departure> departure_;
   PreemptionLimit preemption_limit_;
   absl::Time unfit_handover_not_before_ = absl::InfinitePast();  // for HandOverIfUnfit

@@ -128,7 +128,7 @@ bool Replica::Impl::ReadyToLead(NodeId id) const {
 // Rather not one that did not take over lately: only it knows why, for example that its disk hangs.
 NodeId Replica::Impl::HighestReady() const {
   const auto rank = [this](const auto& one) {
-    const bool willing = now_.monotonic >= one.second.handover_failed_at + 50 * options_.election_timeout;
+    const bool willing = !failed_handovers_.AnyAfter(one.first, now_.monotonic - 50 * options_.election_timeout);
     return std::tuple(!one.second.heartbeat->state_damaged(), !one.second.heartbeat->disk_low(), willing, one.first);
   };
   const std::pair<const NodeId, Peer>* best = nullptr;
@@ -228,7 +228,7 @@ void Replica::Impl::ResumeServing(const char* why) {
   const Handover ended = *std::exchange(handover_, std::nullopt);
   Trace(absl::StrCat("handover_resumed target=", ToInt(ended.target), " epoch=", ToString(leader()->epoch),
                      " reason=\"", why, "\""));
-  peers_.at(ended.target).handover_failed_at = now_.monotonic;
+  failed_handovers_.Add(ended.target, now_.monotonic);
   if (ended.reason == peer::v1::HANDOVER_REASON_PREEMPTION) preemption_limit_.OnLost(ended.target, now_.monotonic);
   calls_.OnTransferFailed(ended.call);
 }

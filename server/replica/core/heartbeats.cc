@@ -181,7 +181,8 @@ void Replica::Impl::OnHeartbeat(NodeId from, const peer::v1::Heartbeat& heartbea
   if (Leading()) {
     if (promised > leader()->epoch) NoteHigherPromise(promised);
     if (promised == leader()->epoch) {
-      peer.answered_sequence = std::max(peer.answered_sequence, links_.monitor().Echoed(beat));
+      uint64_t& echoed = leadership()->echoed[from];
+      echoed = std::max(echoed, links_.monitor().Echoed(beat));
       if (accepted == leader()->epoch) NotePrepared(from, heartbeat.last_index(), heartbeat.last_hash());
     }
   }
@@ -225,8 +226,8 @@ bool Replica::Impl::StillLeads() const {
   if (!Serving()) return false;
   size_t answers = metadata_.promised == leader()->epoch && SelfIsMember() ? 1 : 0;
   for (const auto& [id, sequence] : asked_whether_leading_) {
-    const Peer& peer = peers_.at(id);
-    answers += Counts(id) && peer.answered_sequence >= sequence ? 1 : 0;
+    const auto echoed = leadership()->echoed.find(id);
+    answers += Counts(id) && echoed != leadership()->echoed.end() && echoed->second >= sequence ? 1 : 0;
   }
   return answers >= Quorum() || step_.Planted(PlantedBug::kReadWithoutARound);
 }

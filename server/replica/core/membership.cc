@@ -136,7 +136,7 @@ NodeFacts Replica::Impl::FactsOf(NodeId id, const storage::v1::ChangeMember& cha
 bool Replica::Impl::HandOverToLeave() {
   const NodeId target = HighestReady();
   if (target == kNoNode) return false;
-  if (now_.monotonic < peers_.at(target).handover_failed_at + 10 * options_.election_timeout) return false;
+  if (failed_handovers_.AnyAfter(target, now_.monotonic - 10 * options_.election_timeout)) return false;
   BeginHandover({.target = target, .reason = peer::v1::HANDOVER_REASON_TRANSFER});
   return true;
 }

@@ -58,11 +58,9 @@ struct Peer {
   absl::Time lacks_commit_since;  // if sent_commit is behind
   RecentReaders readers;
   PrepareTimer timer;
-  absl::Time handover_failed_at = absl::InfinitePast();
-  std::optional<uint64_t> read;    // the ReadLog that its SYNC waits for
-  LogIndex unreadable = 0;         // the last entry it asked for that is damaged here
-  LogIndex known_commit = 0;       // the last commit index that its current disk reported
-  uint64_t answered_sequence = 0;  // the last heartbeat it echoed while its promise was this epoch
+  std::optional<uint64_t> read;  // the ReadLog that its SYNC waits for
+  LogIndex unreadable = 0;       // the last entry it asked for that is damaged here
+  LogIndex known_commit = 0;     // the last commit index that its current disk reported
 
   // Whether it needs entries and the commit index soon, even under light load. Until it knows that the newest
   // configuration is committed, it may be unable to elect another leader.
@@ -145,6 +143,8 @@ struct Leadership {
   bool owes_entry = false;                        // to part its log from a rival's (rule 21)
   absl::Time proposed_at = absl::InfinitePast();  // of its last entry
   StallWatch stalls = {};
+  // By peer: the last heartbeat that its current disk echoed while its promise was this epoch.
+  std::map<NodeId, uint64_t> echoed = {};
 };
 
 using Role = std::variant<Follower, Nomination, Candidacy, Leadership>;
