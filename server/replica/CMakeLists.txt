@@ -13,6 +13,7 @@ fila_layer(NAME fila_replica
     divergence/verdicts.cc divergence/witness.cc
     links/links.cc links/mailboxes.cc links/routing.cc
     log/configurations.cc log/log.cc log/voters.cc log/wire.cc
+    replication/progress.cc replication/replicator.cc
     state/address_book.cc state/time_sync.cc
     status/advice.cc status/status.cc
   LINK fila_algorithms fila_queue)

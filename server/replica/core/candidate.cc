@@ -247,16 +247,10 @@ void Replica::Impl::Establish() {
                      .since = now_.monotonic,
                      .handed_over = handed_over};
   calls_.section().OnEpoch(epoch);
-  for (auto& [id, peer] : peers_) {
-    peer.flow = Flow::kProbe;
-    peer.read.reset();
-    peer.sent_commit = 0;
-    peer.sync = {};
-    peer.timer = {};
-    guard_.ForgetHashOf(id);
-  }
+  replicator_.BeginEpoch();
+  for (const auto& [id, peer] : peers_) guard_.ForgetHashOf(id);
   SendBarrier(time_.InitialClusterTime(won.promisers, LastStamp()));
-  for (const auto& [id, base] : bases) ServeSync(id, base, base, log_.HashAt(base).value_or(0));
+  for (const auto& [id, base] : bases) replicator_.SendFirstSync(id, base);
   SendHeartbeats(false);  // after SYNC, or the others would ask for it and get it twice
   Trace(absl::StrCat("epoch_adopted epoch=", ToString(epoch), " last_index=", leadership()->adopted_last_index));
 }

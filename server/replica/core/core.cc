@@ -154,7 +154,7 @@ void Replica::Impl::Administer() {
 
 // Rule 10.
 void Replica::Impl::Replicate() {
-  Pump();
+  if (Leading()) replicator_.SendDue(handover_ ? Replicator::Pace::kHandover : Replicator::Pace::kNormal);
   // Staged entries will replace the log from their base on, even if this node has applied some more of it by then.
   const LogIndex settled = staging_ ? std::min(applied_.index, staging_->base) : applied_.index;
   const LogIndex synced = disk_.state().accepted == accepted_ ? disk_.state().last_index : applied_.index;
@@ -227,8 +227,7 @@ void Replica::Impl::Receive(NodeId from, peer::v1::Envelope& envelope, Came came
     case Body::kHandover:
       return OnHandover(from, envelope.handover());
     case Body::kForward:
-      if (envelope.forward().read_index()) peers_.at(from).readers.OnRead(now_.monotonic);
-      if (!envelope.forward().has_dequeue()) peers_.at(from).readers.OnWrite(now_.monotonic);
+      replicator_.OnForward(from, envelope.forward());
       return calls_.intake().OnForward(from, *envelope.mutable_forward());
     case Body::kForwardReply:
       return calls_.forwarder().OnReply(from, *envelope.mutable_forward_reply());
@@ -272,12 +271,12 @@ void Replica::Impl::OnNewPath(NodeId id) {
     report_again_ = true;
     calls_.forwarder().RetryAll();
   }
-  if (Leading()) peers_.at(id).flow = Flow::kProbe;
+  if (Leading()) replicator_.Probe(id);
 }
 
 // The peer's process may be a new one, which knows nothing of the messages in flight.
 void Replica::Impl::OnLost(NodeId id) {
-  peers_.at(id).flow = Flow::kProbe;
+  replicator_.Probe(id);
   calls_.intake().DropCallsOf(id);
 }
 
@@ -319,7 +318,7 @@ absl::Time Replica::Impl::NextWake() const {
   }
   if (handover_) sooner(handover_->give_up_at);
   if (departure_ && departure_->ticket != 0) sooner(departure_->until);
-  sooner(pump_at_);
+  sooner(replicator_.wake_at());
   if (Serving() && next_due_us_ != 0) {
     sooner(std::max(time_.clock().MonotonicAt(next_due_us_), due_proposed_at_ + kDueAgainAfter));
   }

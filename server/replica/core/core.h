@@ -15,7 +15,7 @@
 //   staging.cc        rules 7-8: keeps entries next to the log until they are complete, then adopts them
 //   follower.cc       rules 8, 10, 12: SYNC, PREPARE, entries in doubt
 //   state_copy.cc     rule 8: continues the log after a task state that was copied from another node
-//   leader.cc         rules 8-11: two-phase commit, and the flow of entries to the followers
+//   leader.cc         rules "Prepare", "Commit": proposes entries, and commits them
 //   applying.cc       rule 11: hands committed entries to the state machine
 //   journal_reads.cc  reads entries that are no longer in memory
 //   handover.cc       rules 15-16: leadership moves to another node while all are up
@@ -28,6 +28,7 @@
 //   status.h          the cluster status that people see
 //   advice.h          what is wrong with the nodes, and what an operator should do
 //   divergence/       rules 14, 21: decides whose data this node believes, its own included
+//   replication/      rule "Prepare": sends entries and the commit index to the followers; asks through ReplicatorHost
 //   links/            rule 19: sends messages to the other nodes; reports through LinkObserver
 //   calls/            client calls; they use this class through Protocol
 //
@@ -67,17 +68,19 @@
 #include "server/replica/log/pending_reads.h"
 #include "server/replica/log/voters.h"
 #include "server/replica/replica.h"
+#include "server/replica/replication/replicator.h"
 #include "server/replica/state/address_book.h"
 #include "server/replica/state/core_state.h"
 #include "server/replica/state/failed_handovers.h"
 #include "server/replica/state/heartbeat_pace.h"
 #include "server/replica/state/lag_watch.h"
+#include "server/replica/state/recent_readers.h"
 #include "server/replica/state/time_sync.h"
 #include "server/replica/step_context.h"
 
 namespace fila::replica {
 
-class Replica::Impl final : private Protocol, private LinkObserver {
+class Replica::Impl final : private Protocol, private LinkObserver, private ReplicatorHost {
  public:
   Impl(Options options, Recovered recovered);
 
@@ -235,7 +238,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   bool StillLeads() const override;
 
   // election.cc
-  size_t Quorum() const;
+  size_t Quorum() const override;
   bool Following() const { return Follows(role_); }
   bool Leading() const { return Leads(role_); }
   bool Serving() const { return Leading() && leader()->serving; }
@@ -336,18 +339,10 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void OnReject(NodeId from, const peer::v1::Reject& reject);
   void NoteHigherPromise(Epoch promised);
   void OnSyncRequest(NodeId from, const peer::v1::SyncRequest& request);
-  void ServeSync(NodeId to, LogIndex stage_base, LogIndex base, uint64_t base_hash);
-  void SendSyncParts(NodeId to, LogIndex stage_base, uint64_t base_hash, const std::vector<Entry>& entries);
-  std::vector<Entry> EntriesInMemory(LogIndex from, uint64_t bytes_max) const;
   int64_t LastStamp() const { return std::max(log_.last_cluster_time_us(), applied_.cluster_time_us); }
   void SendBarrier(int64_t cluster_time_us);
   void AdvanceCommit();
   void StartServing();
-  // When this follower should get the entries that it lacks: at once, unless faster ones make a quorum without it.
-  absl::Time PrepareDueAt(NodeId id) const;
-  void Pump();
-  void SendCommit(NodeId id, Peer& peer);
-  void PumpPeer(NodeId id, Peer& peer);
   std::string StartBatch() const override;
   LogPosition ProposeBatch(std::string batch) override { return Propose(EntryKind::kBatch, std::move(batch)); }
   void ProposeWhenDue();
@@ -368,7 +363,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
 
   // journal_reads.cc
   void On(LogRead& event);
-  uint64_t RequestRead(PendingRead pending, LogIndex to, uint64_t bytes_max);
+  uint64_t RequestRead(PendingRead pending, LogIndex to, uint64_t bytes_max) override;
   void IssueReads();
   bool IsLost(const PendingRead& read, const LogRead& event);
 
@@ -481,7 +476,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   std::map<NodeId, uint64_t> asked_whether_leading_;  // by peer: the first heartbeat whose echo counts as an answer
   int64_t next_due_us_ = 0;
   absl::Time due_proposed_at_ = absl::InfinitePast();
-  absl::Time pump_at_ = absl::InfiniteFuture();  // when a message that Pump has put off is due
+  Replicator replicator_{{step_, *this, links_, role_, log_, commit_, reads_, time_.clock()}};
   RecentReaders readers_;
   absl::Time apply_not_before_ = absl::InfinitePast();  // unless somebody waits for it
 };

@@ -91,7 +91,7 @@ void Replica::Impl::StepDown(const char* why) {
   if (!Following()) role_ = Follower{};
   handover_.reset();
   bully_.Reset();
-  pump_at_ = absl::InfiniteFuture();
+  replicator_.OnSteppedDown();
   calls_.OnSteppedDown();
 }
 

@@ -74,7 +74,7 @@ void Replica::Impl::OnFetch(NodeId from, const peer::v1::Fetch& fetch) {
   const LogIndex to = std::min<LogIndex>(fetch.to(), log_.last_index());
   if (fetch.from() > to) return;
   if (!log_.HasBody(fetch.from())) return ReadForFetch(from, epoch, fetch.from(), to);
-  std::vector<Entry> entries = EntriesInMemory(fetch.from(), options_.limits.read_bytes);
+  std::vector<Entry> entries = log_.EntriesInMemory(fetch.from(), options_.limits.read_bytes);
   while (!entries.empty() && entries.back().header.index > to) entries.pop_back();
   SendFetched(from, epoch, entries, 0);
 }

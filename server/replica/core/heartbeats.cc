@@ -51,7 +51,6 @@ void Replica::Impl::SendHeartbeats(bool answer_now) {
 }
 
 void Replica::Impl::SendHeartbeat(NodeId to, bool answer_now) {
-  Peer& peer = peers_.at(to);
   if (!links_.HasAnyPath(to)) return;
   peer::v1::Envelope envelope;
   peer::v1::Heartbeat& heartbeat = *envelope.mutable_heartbeat();
@@ -83,7 +82,7 @@ void Replica::Impl::SendHeartbeat(NodeId to, bool answer_now) {
   heartbeat.set_leader(ToInt(ServingLeader()));
   if (Leading()) {
     heartbeat.set_cluster_time_us(time_.NowUs());
-    peer.sent_commit = heartbeat.commit();
+    replicator_.OnHeartbeatSent(to, heartbeat.commit());
   }
   if (const std::optional<ClockOffset> clock = time_.WallClockOffset(now_)) {
     heartbeat.set_clock_offset_us(absl::ToInt64Microseconds(clock->offset));

@@ -56,6 +56,7 @@ void Replica::Impl::ListPeers() {
   for (const auto& [id, address] : listed_) {
     if (!peers_.try_emplace(id).second) continue;
     links_.AddPeer(id);
+    replicator_.AddPeer(id);
     calls_.section().AddPeer(id);
   }
 }

@@ -19,8 +19,7 @@ void Replica::Impl::IssueReads() {
 // Whether a damaged entry may be readable nowhere: the peer asks for it a second time, so no other node has repaired it
 // in between. If it is applied here, the peer can copy the task state instead.
 bool Replica::Impl::IsLost(const PendingRead& read, const LogRead& event) {
-  return event.entries.empty() && read.from <= applied_.index &&
-         std::exchange(peers_.at(read.peer).unreadable, read.from) == read.from;
+  return event.entries.empty() && read.from <= applied_.index && replicator_.NoteUnreadable(read.peer, read.from);
 }
 
 void Replica::Impl::On(LogRead& event) {
@@ -43,14 +42,12 @@ void Replica::Impl::On(LogRead& event) {
       SendFetched(read.peer, read.epoch, event.entries, event.first_index);
       return;
     case PendingRead::Purpose::kSync: {
-      Peer& peer = peers_.at(read.peer);
-      if (peer.read != event.request) return;
-      peer.read.reset();
+      if (!replicator_.FinishRead(read.peer, event.request)) return;
       if (!Leading() || leader()->epoch != read.epoch) return;
       if (gone) return OfferState(read.peer, event.first_index);
       if (IsLost(read, event)) return OfferState(read.peer, read.from + 1);
       const bool fits = !event.entries.empty() && event.entries.front().header.previous_hash == read.base_hash;
-      if (fits) SendSyncParts(read.peer, read.stage_base, read.base_hash, event.entries);
+      if (fits) replicator_.SendSync(read.peer, read.stage_base, read.base_hash, event.entries);
       if (!fits && !event.entries.empty()) guard_.OnHashDiffers(read.peer);
       return;
     }

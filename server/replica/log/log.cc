@@ -57,6 +57,18 @@ std::optional<uint64_t> Log::HashAt(LogIndex index) const {
   return At(index).hash;
 }
 
+std::vector<Entry> Log::EntriesInMemory(LogIndex from, uint64_t bytes_max) const {
+  std::vector<Entry> entries;
+  uint64_t bytes = 0;
+  for (LogIndex index = from; HasBody(index); ++index) {
+    const Slot& slot = At(index);
+    bytes += slot.body->size();
+    if (!entries.empty() && bytes > bytes_max) break;
+    entries.push_back({slot.header, slot.body});
+  }
+  return entries;
+}
+
 void Log::Append(Entry entry) {
   FILA_INVARIANT(entry.header.index == last_index() + 1, "entries are appended without a gap");
   FILA_INVARIANT(entry.header.previous_hash == last_hash(), "entries are appended to the history they were made on");

@@ -57,6 +57,8 @@ class Log {
   std::optional<uint64_t> HashAt(LogIndex index) const;
   // Whether this log is known to have another hash there. A `hash` of 0 is unknown, and contradicts nothing.
   bool Contradicts(LogIndex index, uint64_t hash) const { return hash != 0 && HashAt(index).value_or(hash) != hash; }
+  // The entries from index `from` on whose bodies are in memory, up to `bytes_max`. The first comes whatever its size.
+  std::vector<Entry> EntriesInMemory(LogIndex from, uint64_t bytes_max) const;
 
   // The entry must have the next index, and last_hash() as its previous_hash.
   void Append(Entry entry);

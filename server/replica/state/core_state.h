@@ -18,8 +18,6 @@
 #include "server/replica/calls/protocol.h"
 #include "server/replica/log/log.h"
 #include "server/replica/replica.h"
-#include "server/replica/replication/prepare_timer.h"
-#include "server/replica/state/recent_readers.h"
 #include "server/replica/state/stall_watch.h"
 
 namespace fila::replica {
@@ -27,50 +25,21 @@ namespace fila::replica {
 // If a proposal to handle due rows changed nothing, the leader waits this long before the next one.
 inline constexpr absl::Duration kDueAgainAfter = absl::Milliseconds(5);
 
-enum class Flow {
-  kProbe,    // the end of its log is unknown: wait for its SYNC_REQUEST or PREPARE_OK
-  kStream,   // send every entry as soon as it is made
-  kCatchUp,  // it asks for older entries, part by part
-};
-
-// The last SYNC to a peer, if it was too large to send twice (rule 24), and the peer has not asked for anything since.
-struct SentSync {
-  LogIndex base = 0;
-  LogIndex last_index = 0;  // 0: none
-  absl::Time at = absl::InfinitePast();
-};
-
+// What any node knows of another. A leader also has its Progress (replication/progress.h).
 struct Peer {
-  std::optional<peer::v1::Heartbeat> heartbeat;  // the newest; empty for a rival (rule 21)
+  std::optional<peer::v1::Heartbeat> heartbeat;  // the newest; empty for a rival (rule "Another history")
   uint32_t apply_version = 0;                    // 0 until it was heard
   std::string version;                           // of its build; empty until it was heard
   uint32_t feature_level = 0;
   Came came = Came::kDirectly;  // how its last message came, heartbeats not counted
   Epoch last_led;               // the last epoch that its disk led; it has stepped down since
   bool joining_traced = false;
-  absl::Time set_aside_at;  // since when its heartbeats say that it is set aside
-  // Only used while this node leads:
-  Flow flow = Flow::kProbe;
-  LogIndex next = 0;             // the next entry to send
-  uint64_t bytes_in_flight = 0;  // sent, and not yet prepared
-  SentSync sync;
-  LogIndex sent_commit = 0;
-  absl::Time lacks_commit_since;  // if sent_commit is behind
-  RecentReaders readers;
-  PrepareTimer timer;
-  std::optional<uint64_t> read;  // the ReadLog that its SYNC waits for
-  LogIndex unreadable = 0;       // the last entry it asked for that is damaged here
-  LogIndex known_commit = 0;     // the last commit index that its current disk reported
-
-  // Whether it needs entries and the commit index soon, even under light load. Until it knows that the newest
-  // configuration is committed, it may be unable to elect another leader.
-  bool IsAwaited(LogIndex configuration, absl::Time now) const {
-    return readers.Present(now) || sent_commit < configuration;
-  }
+  absl::Time set_aside_at;    // since when its heartbeats say that it is set aside
+  LogIndex known_commit = 0;  // the last commit index that its current disk reported
 };
 
-// Entries kept next to the log until they are complete (rule 8): on a follower, the leader's log; on a nominee, what it
-// fetches.
+// Entries kept next to the log until they are complete (rule "Bringing the others in step"): on a follower, the
+// leader's log; on a nominee, what it fetches.
 struct Staging {
   Epoch epoch;
   LogIndex base = 0;
@@ -107,13 +76,14 @@ struct Follower {
   std::optional<KnownLeader> leader = std::nullopt;
 };
 
-// The nominee, while it asks for prevotes (rule 3).
+// The nominee, while it asks for prevotes (rule "Prevote").
 struct Nomination {
   Prevote prevote;
   uint64_t first_attempt = 0;
 };
 
-// The nominee, while it collects promises for its own epoch and the log to adopt (rules 4-7).
+// The nominee, while it collects promises for its own epoch and the log to adopt (from rule "Asking for promises" to
+// rule "Adopting it").
 struct Candidacy {
   EpochPromise promises;
   std::map<NodeId, Promiser> promisers;
@@ -129,18 +99,19 @@ struct Candidacy {
   std::optional<peer::v1::HandoverReason> handed_over = std::nullopt;  // set if a HANDOVER started this
 };
 
-// Leads. Serves once its barrier is committed (rule 9).
+// Leads. Serves once its barrier is committed (rule "Starting to serve").
 struct Leadership {
   KnownLeader leader;  // this node
   TwoPhaseCommit commit;
   LogIndex adopted_last_index = 0;
   LogIndex barrier = 0;
   absl::Time since;
-  // Set when this node hears of a higher promise: when to nominate itself with a higher round (rule 8).
+  // Rule "Bringing the others in step": when to nominate itself with a higher round. Set when this node hears of a
+  // higher promise.
   std::optional<absl::Time> superseded_at = std::nullopt;
   std::optional<peer::v1::HandoverReason> handed_over = std::nullopt;  // set if leadership came by a HANDOVER
   bool put_off_traced = false;
-  bool owes_entry = false;                        // to part its log from a rival's (rule 21)
+  bool owes_entry = false;                        // to part its log from a rival's (rule "Another history")
   absl::Time proposed_at = absl::InfinitePast();  // of its last entry
   StallWatch stalls = {};
   // By peer: the last heartbeat that its current disk echoed while its promise was this epoch.
