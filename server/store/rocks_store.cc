@@ -455,7 +455,7 @@ absl::Status RocksStore::Locked::Read(const ViewName& name, const View& view) {
   constexpr int kTriesMax = 1000;
   const LayeredTable& table = store_->table_;
   const auto run = [&] {
-    view({.table = table, .holdings = store_->machine_.holdings(), .ready_times = &store_->ready_times_});
+    view({.table = table, .lease_index = store_->machine_.lease_index(), .ready_times = &store_->ready_times_});
   };
   absl::Status status;
   for (int tries = 0;; ++tries) {

@@ -19,7 +19,7 @@
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/outcome.h"
 #include "server/queue/rows/table.h"
-#include "server/queue/rules/holdings.h"
+#include "server/queue/rules/lease_index.h"
 #include "server/queue/views/views.h"
 #include "server/store/rocks/damage.h"
 #include "server/store/state_copy.h"
@@ -49,7 +49,7 @@ struct LogTail {
 // What a view reads. Valid only while the view runs.
 struct ViewedState {
   const queue::Table& table;
-  const queue::Holdings& holdings;
+  const queue::LeaseIndex& lease_index;
   queue::ReadyTimesCache* ready_times = nullptr;
 };
 

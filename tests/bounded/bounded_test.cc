@@ -13,7 +13,7 @@
 
 #include "server/frontend/shared/requests/limits.h"
 #include "server/queue/rows/lookup.h"
-#include "server/queue/views/holds.h"
+#include "server/queue/views/wait_causes.h"
 #include "server/replica/options.h"
 #include "server/schedules/ticks.h"
 #include "server/store/tables/overlay_table.h"
@@ -193,7 +193,7 @@ TEST(Holders, AreFoundAmongAHundredThousandLeases) {
   machine.Run("the limits",
               {EnqueueTasks(tasks), LeaseUpTo(1), limit("max_leased_per_group", 1), limit("max_leased", 50'001)});
   storage::v1::TaskDetails task;
-  machine.View("view", [&](const Table& table) { task = ReadOldestWaiting(table, machine.holdings(), "q"); });
+  machine.View("view", [&](const Table& table) { task = ReadOldestWaiting(table, machine.lease_index(), "q"); });
   ASSERT_EQ(task.holds_size(), 2);
   EXPECT_EQ(task.holds(0).holders().at(0).task_id(), "holder");
   EXPECT_EQ(task.holds(1).holders_size(), kHoldersNamedMax);

@@ -33,7 +33,7 @@ class CountedMachine {
 
   // For lookups. A scan would teach the table where deleted rows are, and so hide their cost.
   const Table& table() const { return meter_; }
-  const Holdings& holdings() const { return machine_.holdings(); }
+  const LeaseIndex& lease_index() const { return machine_.lease_index(); }
   const Costs& costs() const { return costs_; }
 
  private:

@@ -7,12 +7,12 @@
 #include "server/queue/views/clock_views.h"
 #include "server/queue/views/demand.h"
 #include "server/queue/views/group_views.h"
-#include "server/queue/views/holds.h"
 #include "server/queue/views/lease_views.h"
 #include "server/queue/views/outline_view.h"
 #include "server/queue/views/revocation_views.h"
 #include "server/queue/views/stall_views.h"
 #include "server/queue/views/views.h"
+#include "server/queue/views/wait_causes.h"
 #include "tests/bounded/states.h"
 
 namespace fila::queue::testing {
@@ -46,16 +46,17 @@ void RunViews(CountedMachine* machine) {
   }
   machine->View("view of the queue", [&](const Table& table) {
     ReadQueue(table, "q");
-    ReadDemand(table, machine->holdings(), "q");
-    ReadOldestWaiting(table, machine->holdings(), "q");
+    ReadDemand(table, machine->lease_index(), "q");
+    ReadOldestWaiting(table, machine->lease_index(), "q");
   });
   machine->View("view of queues", [](const Table& table) { FindQueueNames(table, "", 100); });
   machine->View("view of a task", [](const Table& table) { ReadTask(table, "q", Numbered(0)); });
   machine->View("view of an outline", [](const Table& table) { ReadOutline(table, "q", Numbered(0)); });
-  machine->View("view of groups", [&](const Table& table) { ReadGroups(table, machine->holdings(), "q", ""); });
+  machine->View("view of groups", [&](const Table& table) { ReadGroups(table, machine->lease_index(), "q", ""); });
   machine->View("view of leases", [](const Table& table) { ReadLeases(table, "", ""); });
-  machine->View("view of holders", [&](const Table& table) { ReadHolders(table, machine->holdings(), ""); });
-  machine->View("view of leased stalls", [&](const Table& table) { ReadLeasedStalls(table, machine->holdings(), ""); });
+  machine->View("view of holders", [&](const Table& table) { ReadHolders(table, machine->lease_index(), ""); });
+  machine->View("view of leased stalls",
+                [&](const Table& table) { ReadLeasedStalls(table, machine->lease_index(), ""); });
   machine->View("view of delayed stalls", [](const Table& table) { ReadDelayedStalls(table, ""); });
   machine->View("view of revocations", [](const Table& table) {
     storage::v1::RevocationQuery query;
@@ -86,7 +87,7 @@ void RunViews(CountedMachine* machine) {
     query.set_with_causes(state == storage::v1::TASK_STATE_DEAD);
     machine->View("view of " + storage::v1::TaskState_Name(state), [&](const Table& table) {
       auto page = ReadTasks(table, query);
-      if (page.has_value()) AddHolds(table, machine->holdings(), "q", kHoldersListedMax, &*page);
+      if (page.has_value()) AddHolds(table, machine->lease_index(), "q", kHoldersListedMax, &*page);
     });
   }
 }

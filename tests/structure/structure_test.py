@@ -33,7 +33,7 @@ def class_with(methods, more="", name="X", fields=0):
 PLANTED = [
     *((rules.task_states_in_one_place, "server/queue/machine/x.cc", change, "if (row.state == x) n = queue->row.ready;")
       for change in ("row->state = x;", "--queue->row.ready;", "meta_.task_count -= n;")),
-    (rules.arrows, "server/queue/rows/x.cc", '#include "server/queue/rules/holdings.h"', '#include "server/queue/outcome.h"'),
+    (rules.arrows, "server/queue/rows/x.cc", '#include "server/queue/rules/lease_index.h"', '#include "server/queue/outcome.h"'),
     (rules.arrows, "server/queue/views/x.cc", '#include "server/queue/machine/task_machine.h"', '#include "server/queue/rows/rows.h"'),
     (rules.arrows, "client/cli/base/x.cc", '#include "client/cli/work/turns.h"', '#include "fila/client.h"'),
     (rules.arrows, "client/cpp/x.cc", '#include "client/cli/base/json.h"', '#include "fila/client.h"'),

@@ -106,7 +106,7 @@ class StallSurvey {
 metrics::Stalls SurveyStalls(store::Store* store, int64_t now_us, const Dates* dates) {
   StallSurvey survey(store, now_us, dates);
   survey.Search<queue::StallPage>("leases", [](const auto& state, const auto& from) {
-    return queue::ReadLeasedStalls(state.table, state.holdings, from);
+    return queue::ReadLeasedStalls(state.table, state.lease_index, from);
   });
   survey.Search<queue::StallPage>(
       "delays", [](const auto& state, const auto& from) { return queue::ReadDelayedStalls(state.table, from); });

@@ -18,11 +18,11 @@
 #include "server/queue/rows/meter.h"
 #include "server/queue/views/demand.h"
 #include "server/queue/views/group_views.h"
-#include "server/queue/views/holds.h"
 #include "server/queue/views/lease_views.h"
 #include "server/queue/views/outline_view.h"
 #include "server/queue/views/revocation_views.h"
 #include "server/queue/views/views.h"
+#include "server/queue/views/wait_causes.h"
 
 namespace fila::node {
 namespace {
@@ -50,7 +50,7 @@ std::optional<QueueView> ReadQueueView(const ViewedState& state, const std::stri
   if (!counts.has_value()) return std::nullopt;
   queue::Demand demand{.leased = counts->leased};
   if (counts->ready > 0 && with_demand == WithDemand::kRead) {
-    demand = queue::ReadDemand(state.table, state.holdings, queue);
+    demand = queue::ReadDemand(state.table, state.lease_index, queue);
   }
   return QueueView{.queue = queue, .counts = *std::move(counts), .demand = demand};
 }
@@ -74,8 +74,8 @@ absl::Status FillQueuePage(store::LockedStore* locked, const std::string& from, 
     std::optional<QueueView> view;
     status = locked->Read({"queue", names[next]}, [&](const ViewedState& state) {
       const queue::Meter meter(state.table);
-      view = ReadQueueView({.table = meter, .holdings = state.holdings, .ready_times = state.ready_times}, names[next],
-                           demand);
+      view = ReadQueueView({.table = meter, .lease_index = state.lease_index, .ready_times = state.ready_times},
+                           names[next], demand);
       work = work + meter.work();
     });
     if (!status.ok()) break;
@@ -159,9 +159,9 @@ class ViewReads final : public StoreReads {
     QueuePage page;
     auto view = ReadOfQueue("queue", queue, [&](const ViewedState& state) {
       page.applied = queue::ReadApplied(state.table);
-      auto found = ReadQueueView({.table = state.table, .holdings = state.holdings, .ready_times = nullptr}, queue,
-                                 WithDemand::kRead);
-      page.oldest = queue::ReadOldestWaiting(state.table, state.holdings, queue);
+      auto found = ReadQueueView({.table = state.table, .lease_index = state.lease_index, .ready_times = nullptr},
+                                 queue, WithDemand::kRead);
+      page.oldest = queue::ReadOldestWaiting(state.table, state.lease_index, queue);
       return found;
     });
     if (!view.ok()) return view.status();
@@ -189,7 +189,7 @@ class ViewReads final : public StoreReads {
   absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string& queue, const std::string& task_id) override {
     auto page = ReadOfQueue("task", queue, [&](const ViewedState& state) {
       std::optional<storage::v1::TaskPage> found = queue::ReadTask(state.table, queue, task_id);
-      if (found.has_value()) queue::AddHolds(state.table, state.holdings, queue, queue::kHoldersNamedMax, &*found);
+      if (found.has_value()) queue::AddHolds(state.table, state.lease_index, queue, queue::kHoldersNamedMax, &*found);
       return found;
     });
     if (page.ok()) page->set_cluster_time_us(ClusterTimeUs(page->cluster_time_us()));
@@ -215,7 +215,7 @@ class ViewReads final : public StoreReads {
 
   absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string& queue, const std::string& from) override {
     return ReadOfQueue("groups", queue, [&](const ViewedState& state) {
-      return queue::ReadGroups(state.table, state.holdings, queue, from);
+      return queue::ReadGroups(state.table, state.lease_index, queue, from);
     });
   }
 
@@ -254,7 +254,7 @@ class ViewReads final : public StoreReads {
 
   absl::StatusOr<HolderPage> ListHolders(const std::string& from) override {
     return Read("holders",
-                [&](const ViewedState& state) { return queue::ReadHolders(state.table, state.holdings, from); });
+                [&](const ViewedState& state) { return queue::ReadHolders(state.table, state.lease_index, from); });
   }
 
   absl::StatusOr<LeasePage> ListLeases(const std::string& queue, const std::string& from) override {
@@ -296,7 +296,7 @@ class ViewReads final : public StoreReads {
     return ReadOfQueue("tasks", query.queue(), [&](const ViewedState& state) {
       std::optional<storage::v1::TaskPage> page = queue::ReadTasks(state.table, query);
       if (page.has_value() && query.with_holds() && query.task_ids().empty()) {
-        queue::AddHolds(state.table, state.holdings, query.queue(), queue::kHoldersListedMax, &*page);
+        queue::AddHolds(state.table, state.lease_index, query.queue(), queue::kHoldersListedMax, &*page);
       }
       return page;
     });

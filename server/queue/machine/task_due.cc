@@ -148,7 +148,7 @@ int TaskMachine::ForgetEnded(int rows_max, int64_t until_us) {
   for (const auto& [key, value] : due.rows) {
     const ForgetRow row = DecodeForget(value);
     for (const std::string_view name : row.names) repeats_.Forget(row.kind, row.queue, name);
-    if (row.kind == RowKind::kQueue) queue_book_.Look(row.queue, DueTimeOf(key));
+    if (row.kind == RowKind::kQueue) queue_book_.WakeUp(row.queue, DueTimeOf(key));
     const bool has_history =
         row.kind == RowKind::kKept && ledger_.Get(NumberKey(RowKind::kQueueName, row.queue, &key_), &value_);
     if (has_history) queues_.Touch(queues_.Find(row.queue));  // the end of the entry looks at it

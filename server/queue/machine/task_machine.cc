@@ -191,7 +191,7 @@ void TaskMachine::FinishEntry(const EntryHeader& header) {
     QueueRow& row = queue->row;
     if (row.tasks() == 0 && row.oldest >= row.removed_below && !first_release) row.oldest = meta_.next_sequence;
     if (!queue->deleted()) ready_hints_.Note(*queue);
-    queue_book_.PlanLook(queue);
+    queue_book_.PlanWakeUp(queue);
   }
   queues_.WriteChanged();
   meta_.applied = {.index = header.index,

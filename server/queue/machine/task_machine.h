@@ -37,8 +37,8 @@
 #include "server/queue/rows/enqueue_parser.h"
 #include "server/queue/rows/queue_cache.h"
 #include "server/queue/rules/delivery_rules.h"
-#include "server/queue/rules/holdings.h"
 #include "server/queue/rules/lane_heads.h"
+#include "server/queue/rules/lease_index.h"
 
 namespace fila::queue {
 
@@ -86,7 +86,7 @@ class TaskMachine {
   uint64_t task_count() const { return meta_.task_count; }
   uint32_t kept_version() const { return meta_.kept_version; }
   // For views of the same table.
-  const Holdings& holdings() const { return holdings_; }
+  const LeaseIndex& lease_index() const { return lease_index_; }
 
  private:
   using Command = storage::v1::Command;
@@ -195,24 +195,24 @@ class TaskMachine {
   MetaRow meta_;
   Configuration configuration_;
   QueueCache queues_{&ledger_};
-  Holdings holdings_;
+  LeaseIndex lease_index_;
   LaneIndex lane_index_{&ledger_};
   LaneHeads lane_heads_{&ledger_};
-  DeliveryRules rules_{&ledger_, &lane_index_, &holdings_, &entry_.version, &entry_.now_us, entry_.bug};
+  DeliveryRules rules_{&ledger_, &lane_index_, &lease_index_, &entry_.version, &entry_.now_us, entry_.bug};
 
   // Each part uses only those above it.
   Lanes lanes_{entry_, ledger_, meta_, queues_, lane_index_, rules_};
   GroupGates gates_{entry_, ledger_, meta_, queues_, lane_index_, rules_, lanes_};
   ReadyIndex ready_{entry_, ledger_, meta_, lane_heads_, rules_, lanes_};
-  ReadyHints ready_hints_{entry_, holdings_, lane_index_, rules_};
+  ReadyHints ready_hints_{entry_, lease_index_, lane_index_, rules_};
   ClockBook clock_{entry_, ledger_, hints_};
-  LeaseBook leases_{entry_, ledger_, holdings_, clock_, hints_};
+  LeaseBook leases_{entry_, ledger_, lease_index_, clock_, hints_};
   Repeats repeats_{entry_, ledger_, meta_, queues_};
   SetBook sets_{entry_, ledger_, meta_};
   KeyIndex keys_{entry_, ledger_};
   History history_{entry_, ledger_, meta_, queues_, rules_};
   TaskStates states_{entry_, ledger_, meta_, queues_, hints_, lanes_, ready_, leases_, sets_, keys_, history_};
-  TaskPicker picker_{entry_,      ledger_, queues_, holdings_,    lane_index_,
+  TaskPicker picker_{entry_,      ledger_, queues_, lease_index_, lane_index_,
                      lane_heads_, rules_,  lanes_,  ready_hints_, states_};
   Debouncer debouncer_{entry_, rules_, lanes_, keys_, states_};
   Revoker revoker_{entry_, ledger_, queues_, states_};

@@ -26,8 +26,8 @@ struct GroupRow {
   TokenBucket bucket;
   int64_t written_us = 0;
   int64_t snoozed_until_us = 0;
-  int64_t look_us = 0;  // the time of its row of kind kGroupDue; 0: it has none
-  bool exists = false;  // not stored
+  int64_t wake_up_us = 0;  // the time of its row of kind kGroupDue; 0: it has none
+  bool exists = false;     // not stored
 };
 void Encode(const GroupRow& row, std::string* out);
 GroupRow DecodeGroup(std::string_view bytes);
@@ -37,7 +37,7 @@ struct GroupName {
   uint32_t queue = 0;
   std::string_view group;
 };
-std::string_view GroupDueKey(int64_t look_us, const GroupName& name, std::string* key);
+std::string_view GroupDueKey(int64_t wake_up_us, const GroupName& name, std::string* key);
 GroupName GroupOfDueKey(std::string_view key);
 
 }  // namespace fila::queue

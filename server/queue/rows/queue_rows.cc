@@ -57,14 +57,14 @@ bool HasGrowth(const QueueRow& row) { return row.growth != 0 || row.held_us != 0
 // The fields of format 6 and later come last, and only if one is set.
 bool HasNewerFields(const QueueRow& row) {
   return row.added != 0 || row.suspects != 0 || row.silence_us != 0 || row.others_next || row.wake_before != 0 ||
-         row.look_us != 0 || row.groups != 0 || row.had_keys || HasFormat8Fields(row) || row.history.used() ||
+         row.wake_up_us != 0 || row.groups != 0 || row.had_keys || HasFormat8Fields(row) || row.history.used() ||
          HasGrowth(row);
 }
 
 void WriteHistory(const HistoryRow& history, RowWriter* writer) {
   for (const uint64_t number :
        {history.newest, history.oldest, history.tasks, history.bytes, history.apart_bytes, history.places_from,
-        static_cast<uint64_t>(history.oldest_us), static_cast<uint64_t>(history.look_us)}) {
+        static_cast<uint64_t>(history.oldest_us), static_cast<uint64_t>(history.wake_up_us)}) {
     writer->Varint(number);
   }
 }
@@ -77,7 +77,7 @@ HistoryRow ReadHistoryRow(RowReader* reader) {
           .apart_bytes = reader->Varint(),
           .places_from = reader->Varint(),
           .oldest_us = static_cast<int64_t>(reader->Varint()),
-          .look_us = static_cast<int64_t>(reader->Varint())};
+          .wake_up_us = static_cast<int64_t>(reader->Varint())};
 }
 
 }  // namespace
@@ -115,11 +115,11 @@ void Encode(const QueueRow& row, std::string* out) {
   writer.Varint(row.suspects);
   writer.Varint(static_cast<uint64_t>(row.silence_us));
   writer.Byte(static_cast<uint8_t>((row.others_next ? 1U : 0U) | (row.freed_worker.has_value() ? 2U : 0U) |
-                                   (row.look_us != 0 ? 4U : 0U) | (row.groups != 0 ? 8U : 0U) |
+                                   (row.wake_up_us != 0 ? 4U : 0U) | (row.groups != 0 ? 8U : 0U) |
                                    (row.review_from.has_value() ? 0x10U : 0U) | (row.had_keys ? 0x20U : 0U) |
                                    (row.history.used() ? 0x40U : 0U) | (HasGrowth(row) ? 0x80U : 0U)));
   if (row.freed_worker.has_value()) writer.String(*row.freed_worker);
-  if (row.look_us != 0) writer.Varint(static_cast<uint64_t>(row.look_us));
+  if (row.wake_up_us != 0) writer.Varint(static_cast<uint64_t>(row.wake_up_us));
   if (row.groups != 0) writer.Varint(row.groups);
   if (row.review_from.has_value()) writer.String(*row.review_from);
   if (row.history.used()) WriteHistory(row.history, &writer);
@@ -173,7 +173,7 @@ QueueRow DecodeQueue(std::string_view bytes) {
   row.others_next = (flags & 1U) != 0;
   row.had_keys = (flags & 0x20U) != 0;
   if ((flags & 2U) != 0) row.freed_worker = std::string(reader.String());
-  if ((flags & 4U) != 0) row.look_us = static_cast<int64_t>(reader.Varint());
+  if ((flags & 4U) != 0) row.wake_up_us = static_cast<int64_t>(reader.Varint());
   if ((flags & 8U) != 0) row.groups = reader.Varint();
   if ((flags & 0x10U) != 0) row.review_from = std::string(reader.String());
   if ((flags & 0x40U) != 0) row.history = ReadHistoryRow(&reader);

@@ -33,14 +33,14 @@ void ShiftMeta(std::string_view value, int64_t shift_us, std::string* out) {
 
 void ShiftQueue(std::string_view value, int64_t shift_us, std::string* out) {
   QueueRow row = DecodeQueue(value);
-  ShiftTimes(shift_us, {&row.removed_us, &row.refusals_until_us, &row.credit_us, &row.silence_us, &row.look_us,
-                        &row.history.oldest_us, &row.history.look_us});
+  ShiftTimes(shift_us, {&row.removed_us, &row.refusals_until_us, &row.credit_us, &row.silence_us, &row.wake_up_us,
+                        &row.history.oldest_us, &row.history.wake_up_us});
   Encode(row, out);
 }
 
 void ShiftGroup(std::string_view value, int64_t shift_us, std::string* out) {
   GroupRow row = DecodeGroup(value);
-  ShiftTimes(shift_us, {&row.written_us, &row.snoozed_until_us, &row.look_us});
+  ShiftTimes(shift_us, {&row.written_us, &row.snoozed_until_us, &row.wake_up_us});
   Encode(row, out);
 }
 

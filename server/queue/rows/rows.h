@@ -33,7 +33,7 @@
 //   I lanes priority turn    a lane that can deliver a task; the lowest turn of the highest priority is next. Parked
 //                            lanes come last (lane_turn.h)
 //   g queue group            a group that has settings of its own, is snoozed, or has used some of its rate
-//   h look-time queue group  when such a group opens, or may be forgotten
+//   h wake-time queue group  when such a group opens, or may be forgotten
 //   k queue key              the task that a new one with this key replaces
 //   j queue key              the newest task with this key that was delivered, until it ends
 //   m queue key              the task with this key that is leased
@@ -56,7 +56,7 @@
 //   Y queue task-id          the call whose task was refused. Without a queue: a call and the set that refused it
 //   b queue task-id call     a call that has met this id, and the task that it met. Not for the call in the task's row
 //   x queue task-id          how many rows of kind X name earlier tasks with this id
-//   X end-of-window unique   ended tasks, outcomes or refusals to forget; or a temporary queue or a history to look at
+//   X end-of-window unique   ended tasks, outcomes or refusals to forget; or a wake-up (wake_ups.h)
 //   U queue worker request   the leases that a request got
 //   V queue worker request   how many of these are live, and what became of the responses
 //   V                        the number of the format; only in a node's store
@@ -261,7 +261,7 @@ struct HistoryRow {
   uint64_t apart_bytes = 0;  // of those of kind kContent
   uint64_t places_from = 0;  // tasks below this place were purged without a history, or on a low disk
   int64_t oldest_us = 0;     // no task has ended earlier
-  int64_t look_us = 0;       // the time of its newest row of kind kForgetDue
+  int64_t wake_up_us = 0;    // the time of its newest row of kind kForgetDue
 };
 
 // A queue's rows of kind kRetrying.
@@ -305,7 +305,7 @@ struct QueueRow {
   uint64_t added = 0;                       // tasks, since kApplyVersionOfAddedCounts
   uint64_t wake_before = 0;                 // lanes parked before this turn waited for a lower limit; 0: none
   SuspectSearch suspect_search;
-  int64_t look_us = 0;                     // temporary: the time of its newest row of kind kForgetDue
+  int64_t wake_up_us = 0;                  // temporary: the time of its newest row of kind kForgetDue
   bool had_keys = false;                   // so it may remember ids beyond its dedup window
   uint64_t groups = 0;                     // rows of kind kGroup
   std::optional<std::string> review_from;  // those from this group on have not seen its newest rate, or its deletion
@@ -515,8 +515,8 @@ struct SetNumberRow {
 void Encode(const SetNumberRow& row, std::string* out);
 SetNumberRow DecodeSetNumber(std::string_view bytes);
 
-// Rows of one queue to delete, by their NameKey. Without names: with kQueue a temporary queue to look at, with
-// kKept a history.
+// Rows of one queue to delete, by their NameKey. Without names, a wake-up: with kQueue of a temporary queue, with
+// kKept of a history.
 struct ForgetRow {
   RowKind kind = RowKind::kTask;
   uint32_t queue = 0;

@@ -84,10 +84,10 @@ std::optional<uint64_t> DeliveryRules::PlacesInGroup(const CachedQueue& queue, u
   if (IsOrdered(queue, lane)) return IsGroupBusy(lane) ? 0 : 1;
   const uint64_t limit = GroupLimit(queue, lane.group);
   if (limit == 0 || lane.group.empty()) return std::nullopt;
-  uint64_t used = holdings_->LeasedIn(number) + lane.suspects;
+  uint64_t used = lease_index_->LeasedIn(number) + lane.suspects;
   std::string bytes;
   for (const uint32_t other : lanes_->Siblings(lane)) {
-    used += holdings_->LeasedIn(other) + ReadLane(other, &bytes).suspects;
+    used += lease_index_->LeasedIn(other) + ReadLane(other, &bytes).suspects;
   }
   return limit - std::min(limit, used);
 }
@@ -103,8 +103,8 @@ bool DeliveryRules::HasRoomForSuspect(const CachedQueue& queue, uint32_t number)
 bool DeliveryRules::HasPlaceForSuspect(const CachedQueue& queue, uint32_t number, const LaneRow& lane) {
   const uint64_t limit = IsOrdered(queue, lane) ? 1 : GroupLimit(queue, lane.group);
   if (limit == 0 || lane.group.empty()) return true;
-  uint64_t leased = holdings_->LeasedIn(number);
-  for (const uint32_t other : lanes_->Siblings(lane)) leased += holdings_->LeasedIn(other);
+  uint64_t leased = lease_index_->LeasedIn(number);
+  for (const uint32_t other : lanes_->Siblings(lane)) leased += lease_index_->LeasedIn(other);
   return leased < limit;
 }
 
@@ -122,17 +122,17 @@ uint32_t DeliveryRules::LaneAhead(const LaneRow& lane) {
 }
 
 bool DeliveryRules::HasRoomForTrial(const CachedQueue& queue) const {
-  return holdings_->TrialsOf(queue.row.number).size() < kTrialsMax;
+  return lease_index_->TrialsOf(queue.row.number).size() < kTrialsMax;
 }
 
 bool DeliveryRules::IsFreeingWorker(const CachedQueue& queue) const {
-  return queue.row.freed_worker.has_value() && holdings_->HoldsAny(queue.row.number, *queue.row.freed_worker);
+  return queue.row.freed_worker.has_value() && lease_index_->HoldsAny(queue.row.number, *queue.row.freed_worker);
 }
 
 Allowed DeliveryRules::AllowedFor(const CachedQueue& queue, std::string_view worker_id) const {
   if (Planted(PlantedBug::kSuspectsTogether)) return Allowed::kAll;
   if (queue.row.freed_worker == worker_id && IsFreeingWorker(queue)) return Allowed::kNothing;
-  const Holdings::Trials& trials = holdings_->TrialsOf(queue.row.number);
+  const LeaseIndex::Trials& trials = lease_index_->TrialsOf(queue.row.number);
   const auto trial = trials.find(worker_id);
   if (trial == trials.end()) return HasRoomForTrial(queue) ? Allowed::kAll : Allowed::kOthers;
   return trial->second.alone ? Allowed::kNothing : Allowed::kOthers;

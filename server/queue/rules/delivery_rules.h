@@ -1,6 +1,6 @@
 // The rules that keep a ready task from a worker: pauses, limits, ordered groups and suspects
 // (docs/internals/task-rules.md). TaskMachine decides deliveries by them, and views explain by the same rules why a
-// task waits (holds.h).
+// task waits (wait_causes.h).
 #ifndef FILA_SERVER_QUEUE_RULES_DELIVERY_RULES_H_
 #define FILA_SERVER_QUEUE_RULES_DELIVERY_RULES_H_
 
@@ -16,8 +16,8 @@
 #include "server/queue/rows/ledger.h"
 #include "server/queue/rows/queue_cache.h"
 #include "server/queue/rows/rows.h"
-#include "server/queue/rules/holdings.h"
 #include "server/queue/rules/lane_index.h"
+#include "server/queue/rules/lease_index.h"
 
 namespace fila::queue {
 
@@ -38,11 +38,11 @@ inline bool NeedsWholeWorker(const CachedQueue& queue, const TaskRow& row) {
 class DeliveryRules {
  public:
   // All arguments outlive it.
-  DeliveryRules(const Ledger* ledger, LaneIndex* lanes, const Holdings* holdings, const uint32_t* apply_version,
+  DeliveryRules(const Ledger* ledger, LaneIndex* lanes, const LeaseIndex* lease_index, const uint32_t* apply_version,
                 const int64_t* now_us, PlantedBug bug)
       : ledger_(ledger),
         lanes_(lanes),
-        holdings_(holdings),
+        lease_index_(lease_index),
         apply_version_(apply_version),
         now_us_(now_us),
         bug_(bug) {}
@@ -102,7 +102,7 @@ class DeliveryRules {
 
   const Ledger* ledger_;
   LaneIndex* lanes_;
-  const Holdings* holdings_;
+  const LeaseIndex* lease_index_;
   const uint32_t* apply_version_;
   const int64_t* now_us_;
   PlantedBug bug_;

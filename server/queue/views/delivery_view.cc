@@ -12,8 +12,8 @@ constexpr size_t kTurnsAtOnce = 32;
 
 }  // namespace
 
-DeliveryView::DeliveryView(const Table& table, const Holdings& holdings, std::string_view queue)
-    : meter_(table), holdings_(holdings), queue_(queues_.Find(queue)) {
+DeliveryView::DeliveryView(const Table& table, const LeaseIndex& lease_index, std::string_view queue)
+    : meter_(table), lease_index_(lease_index), queue_(queues_.Find(queue)) {
   std::string key;
   std::string bytes;
   if (meter_.Get(KindKey(RowKind::kMeta, &key), &bytes)) meta_ = DecodeMeta(bytes);

@@ -21,8 +21,8 @@ inline constexpr uint64_t kTurnRowsVisitedMax = 8000;
 // Not thread-safe. Nothing may be applied while it exists.
 class DeliveryView {
  public:
-  // `holdings` are those of the state machine that wrote `table`.
-  DeliveryView(const Table& table, const Holdings& holdings, std::string_view queue);
+  // `lease_index` is that of the state machine that wrote `table`.
+  DeliveryView(const Table& table, const LeaseIndex& lease_index, std::string_view queue);
   DeliveryView(const DeliveryView&) = delete;
   DeliveryView& operator=(const DeliveryView&) = delete;
 
@@ -32,7 +32,7 @@ class DeliveryView {
   const MetaRow& meta() const { return meta_; }
   const Table& table() const { return meter_; }
   const Work& work() const { return meter_.work(); }
-  const Holdings& holdings() const { return holdings_; }
+  const LeaseIndex& lease_index() const { return lease_index_; }
   LaneIndex& lanes() { return lanes_; }
   DeliveryRules& rules() { return rules_; }
 
@@ -52,12 +52,12 @@ class DeliveryView {
   bool VisitLanes(uint64_t from, uint64_t parked_before, const TurnVisitor& visit);
 
   Meter meter_;
-  const Holdings& holdings_;
+  const LeaseIndex& lease_index_;
   MetaRow meta_;
   Ledger ledger_{&meter_};
   LaneIndex lanes_{&ledger_};
   QueueCache queues_{&ledger_};
-  DeliveryRules rules_{&ledger_,         &lanes_, &holdings_, &meta_.kept_version, &meta_.applied.cluster_time_us,
+  DeliveryRules rules_{&ledger_,         &lanes_, &lease_index_, &meta_.kept_version, &meta_.applied.cluster_time_us,
                        PlantedBug::kNone};
   const CachedQueue* queue_;
 };

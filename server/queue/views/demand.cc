@@ -108,13 +108,13 @@ uint64_t Demand::At(int64_t now_us, int64_t span_us) const {
   return leased + std::min(ready, soon(queue));
 }
 
-Demand ReadDemand(const Table& table, const Holdings& holdings, std::string_view queue) {
-  DeliveryView view(table, holdings, queue);
+Demand ReadDemand(const Table& table, const LeaseIndex& lease_index, std::string_view queue) {
+  DeliveryView view(table, lease_index, queue);
   if (!view.has_queue()) return {};
   const QueueRow& row = view.queue().row;
   Demand demand{.leased = row.leased, .queue = {view.rules().Leasable(view.queue()), TokenBucket(view.queue())}};
   if (demand.queue.tasks == 0) return demand;
-  const uint64_t trials_left = kTrialsMax - std::min(kTrialsMax, holdings.TrialsOf(row.number).size());
+  const uint64_t trials_left = kTrialsMax - std::min(kTrialsMax, lease_index.TrialsOf(row.number).size());
   demand.free = row.plain_ready() + std::min(FreeSuspects(&view), trials_left);
   LaneCounter(&view, &demand).Count();
   return demand;

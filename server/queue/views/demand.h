@@ -8,7 +8,7 @@
 
 #include "server/queue/rows/table.h"
 #include "server/queue/rows/token_bucket.h"
-#include "server/queue/rules/holdings.h"
+#include "server/queue/rules/lease_index.h"
 
 namespace fila::queue {
 
@@ -35,8 +35,8 @@ struct Demand {
 
 // Never too low. It can be too high if the queue has ready suspects, if more groups can deliver soon than DeliveryView
 // visits, or just after ordered groups were switched off.
-// `holdings` are those of the state machine that wrote `table`. All zero if there is no such queue.
-Demand ReadDemand(const Table& table, const Holdings& holdings, std::string_view queue);
+// `lease_index` is that of the state machine that wrote `table`. All zero if there is no such queue.
+Demand ReadDemand(const Table& table, const LeaseIndex& lease_index, std::string_view queue);
 
 }  // namespace fila::queue
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "server/queue/views/delivery_view.h"
-#include "server/queue/views/holds.h"
+#include "server/queue/views/wait_causes.h"
 
 namespace fila::queue {
 namespace {
@@ -52,7 +52,7 @@ void AddGroupTo(storage::v1::GroupPage* page, DeliveryView* view, const std::str
     group->set_tasks(group->tasks() + lane.tasks);
     group->set_ready(group->ready() + lane.ready + lane.suspects);
     group->set_in_progress(group->in_progress() + lane.busy - lane.suspects);
-    places += view->holdings().LeasedIn(number);
+    places += view->lease_index().LeasedIn(number);
   }
   const uint32_t limit = places == 0 ? 0 : rules.GroupLimit(view->queue(), name);
   if (limit == 0 || places < limit) return;
@@ -64,9 +64,9 @@ void AddGroupTo(storage::v1::GroupPage* page, DeliveryView* view, const std::str
 
 }  // namespace
 
-std::optional<storage::v1::GroupPage> ReadGroups(const Table& table, const Holdings& holdings, std::string_view queue,
-                                                 std::string_view from) {
-  DeliveryView view(table, holdings, queue);
+std::optional<storage::v1::GroupPage> ReadGroups(const Table& table, const LeaseIndex& lease_index,
+                                                 std::string_view queue, std::string_view from) {
+  DeliveryView view(table, lease_index, queue);
   if (!view.has_queue()) return std::nullopt;
   storage::v1::GroupPage page;
   page.set_index(view.meta().applied.index);

@@ -8,7 +8,7 @@
 
 #include "fila/storage/v1/task.pb.h"
 #include "server/queue/rows/table.h"
-#include "server/queue/rules/holdings.h"
+#include "server/queue/rules/lease_index.h"
 
 namespace fila::queue {
 
@@ -17,8 +17,8 @@ inline constexpr size_t kGroupsPerPage = 50;
 
 // The groups that have tasks, settings or a snooze, by name, starting at `from`. A page can be short or empty although
 // there are more. Returns nothing if there is no such queue.
-std::optional<storage::v1::GroupPage> ReadGroups(const Table& table, const Holdings& holdings, std::string_view queue,
-                                                 std::string_view from);
+std::optional<storage::v1::GroupPage> ReadGroups(const Table& table, const LeaseIndex& lease_index,
+                                                 std::string_view queue, std::string_view from);
 
 }  // namespace fila::queue
 

@@ -52,21 +52,22 @@ HeldLease LeaseOf(const std::string& queue, std::string_view task_id, const Task
 
 }  // namespace
 
-HolderPage ReadHolders(const Table& table, const Holdings& holdings, std::string_view from) {
+HolderPage ReadHolders(const Table& table, const LeaseIndex& lease_index, std::string_view from) {
   const TaskName first = from.empty() ? TaskName{} : DecodeTaskName(from);  // a queue and a worker
   QueuesByNumber queues(table);
   HolderPage page;
   size_t seen = 0;
-  holdings.VisitHolders(first.queue, first.task_id, [&](uint32_t number, std::string_view worker_id, uint64_t leased) {
-    if (seen++ == kLeasePageRowsMax) {
-      Encode(TaskName{.queue = number, .task_id = worker_id}, &page.next);
-      return false;
-    }
-    if (const auto* queue = queues.Find(number)) {
-      page.holders.push_back({.queue = queue->name, .worker_id = std::string(worker_id), .leased = leased});
-    }
-    return true;
-  });
+  lease_index.VisitHolders(
+      first.queue, first.task_id, [&](uint32_t number, std::string_view worker_id, uint64_t leased) {
+        if (seen++ == kLeasePageRowsMax) {
+          Encode(TaskName{.queue = number, .task_id = worker_id}, &page.next);
+          return false;
+        }
+        if (const auto* queue = queues.Find(number)) {
+          page.holders.push_back({.queue = queue->name, .worker_id = std::string(worker_id), .leased = leased});
+        }
+        return true;
+      });
   return page;
 }
 

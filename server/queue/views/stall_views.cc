@@ -70,9 +70,9 @@ class StallSearch {
 };
 
 // kNoQueue if there is none.
-uint32_t FirstQueueWithLeases(const Holdings& holdings, uint32_t from) {
+uint32_t FirstQueueWithLeases(const LeaseIndex& lease_index, uint32_t from) {
   uint32_t first = kNoQueue;
-  holdings.VisitHolders(from, "", [&](uint32_t queue, auto, auto) {
+  lease_index.VisitHolders(from, "", [&](uint32_t queue, auto, auto) {
     first = queue;
     return false;
   });
@@ -82,13 +82,13 @@ uint32_t FirstQueueWithLeases(const Holdings& holdings, uint32_t from) {
 }  // namespace
 
 // A scan of the leases' own rows would pass those of all recently acknowledged tasks.
-StallPage ReadLeasedStalls(const Table& table, const Holdings& holdings, std::string_view from) {
+StallPage ReadLeasedStalls(const Table& table, const LeaseIndex& lease_index, std::string_view from) {
   StallPage page;
   StallSearch search(table, &page);
-  uint32_t queue = FirstQueueWithLeases(holdings, from.empty() ? kNoQueue : DecodeTaskName(from).queue);
-  for (; queue != kNoQueue && !search.is_full(); queue = FirstQueueWithLeases(holdings, queue + 1)) {
+  uint32_t queue = FirstQueueWithLeases(lease_index, from.empty() ? kNoQueue : DecodeTaskName(from).queue);
+  for (; queue != kNoQueue && !search.is_full(); queue = FirstQueueWithLeases(lease_index, queue + 1)) {
     size_t seen = 0;
-    for (const auto& [lane, sequence] : holdings.Leases(queue)) {
+    for (const auto& [lane, sequence] : lease_index.Leases(queue)) {
       if (++seen > kStallLeasesOfQueueMax) {
         page.skipped = true;
         break;

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "server/queue/rows/table.h"
-#include "server/queue/rules/holdings.h"
+#include "server/queue/rules/lease_index.h"
 
 namespace fila::queue {
 
@@ -40,8 +40,8 @@ struct StallPage {
   bool skipped = false;  // it left out tasks that no later page has
 };
 
-// Looks at leased tasks. `holdings` is that of the table's machine.
-StallPage ReadLeasedStalls(const Table& table, const Holdings& holdings, std::string_view from);
+// Looks at leased tasks. `lease_index` is that of the table's machine.
+StallPage ReadLeasedStalls(const Table& table, const LeaseIndex& lease_index, std::string_view from);
 // Looks at delayed tasks, in the order in which they are due.
 StallPage ReadDelayedStalls(const Table& table, std::string_view from);
 

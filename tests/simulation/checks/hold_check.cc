@@ -12,8 +12,8 @@
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/lookup.h"
 #include "server/queue/views/demand.h"
-#include "server/queue/views/holds.h"
 #include "server/queue/views/views.h"
+#include "server/queue/views/wait_causes.h"
 #include "tests/simulation/base/violation.h"
 #include "tests/support/short_text.h"
 
@@ -46,7 +46,7 @@ class HoldProbe {
   void Check(const std::string& name) {
     queue_ = name;
     std::ignore = Lease("", 0);  // an entry ends what is overdue, such as the leases that a restore has just brought
-    const queue::Demand demand = queue::ReadDemand(table_, machine_.holdings(), queue_);
+    const queue::Demand demand = queue::ReadDemand(table_, machine_.lease_index(), queue_);
     Look();
     const storage::v1::QueueSettings settings = queue::ReadQueue(table_, queue_).value().settings;
     const bool exact = queue::FindQueue(table_, queue_).value().suspects == 0 &&
@@ -88,7 +88,7 @@ class HoldProbe {
     query.set_queue(queue_);
     query.set_max_tasks(UINT32_MAX);
     storage::v1::TaskPage page = queue::ReadTasks(table_, query).value();
-    queue::AddHolds(table_, machine_.holdings(), queue_, queue::kHoldersNamedMax, &page, bug_);
+    queue::AddHolds(table_, machine_.lease_index(), queue_, queue::kHoldersNamedMax, &page, bug_);
     tasks_.clear();
     for (TaskDetails& task : *page.mutable_tasks()) tasks_[task.task_id()].Swap(&task);
     for (const auto& [id, task] : tasks_) {

@@ -1,5 +1,5 @@
 // Checks what views say about waiting tasks against what dequeues do. On a copy of the task state, workers ask for one
-// task at a time, and before each answer the tasks say what holds them back (server/queue/views/holds.h).
+// task at a time, and before each answer the tasks say what holds them back (server/queue/views/wait_causes.h).
 #ifndef FILA_TESTS_SIMULATION_CHECKS_HOLD_CHECK_H_
 #define FILA_TESTS_SIMULATION_CHECKS_HOLD_CHECK_H_
 

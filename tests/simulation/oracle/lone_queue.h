@@ -21,7 +21,7 @@ class LoneQueue {
     const queue::EntryResult result = machine_.Apply(entry, queue::Results::kWanted);
     oracle_.Committed(entry, result.results);
     oracle_.CheckCounts(table_);
-    oracle_.CheckGroups(table_, machine_.holdings());
+    oracle_.CheckGroups(table_, machine_.lease_index());
     const queue::Hints hints = machine_.TakeHints();
     if (!hints.ready.empty()) hints_.ready = hints.ready;
     hints_.next_due_us = hints.next_due_us;

@@ -20,7 +20,7 @@
 #include "server/queue/apply_version.h"
 #include "server/queue/outcome.h"
 #include "server/queue/rows/table.h"
-#include "server/queue/rules/holdings.h"
+#include "server/queue/rules/lease_index.h"
 #include "tests/simulation/base/violation.h"
 #include "tests/simulation/checks/history.h"
 #include "tests/simulation/oracle/group_model.h"
@@ -48,7 +48,7 @@ class QueueOracle {
   // the task state after the newest entry.
   void CheckCounts(const queue::Table& table) const;
   // The same for the groups and the demand of each queue that has restricted a group.
-  void CheckGroups(const queue::Table& table, const queue::Holdings& holdings) const;
+  void CheckGroups(const queue::Table& table, const queue::LeaseIndex& lease_index) const;
   // Checks that a leader with these hints, from after the newest entry, serves a waiting dequeue when a group opens.
   void CheckHints(const queue::Hints& hints) const;
   // From which cluster time any worker can get one of the queue's ready tasks. GroupModel::kEndless if that needs a

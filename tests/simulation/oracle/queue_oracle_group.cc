@@ -105,12 +105,12 @@ void QueueOracle::CheckHints(const queue::Hints& hints) const {
   }
 }
 
-void QueueOracle::CheckGroups(const queue::Table& table, const queue::Holdings& holdings) const {
+void QueueOracle::CheckGroups(const queue::Table& table, const queue::LeaseIndex& lease_index) const {
   if (!due_handled_) return;
   for (const auto& [name, queue] : queues_) {
     if (queue.groups.all().empty()) continue;
-    CheckGroupPage(queue.groups, queue::ReadGroups(table, holdings, name, "").value());
-    CheckDemand(name, queue::ReadDemand(table, holdings, name).At(now_.cluster_time_us));
+    CheckGroupPage(queue.groups, queue::ReadGroups(table, lease_index, name, "").value());
+    CheckDemand(name, queue::ReadDemand(table, lease_index, name).At(now_.cluster_time_us));
   }
 }
 

@@ -604,7 +604,7 @@ void Node::Apply(const replica::ApplyEntry& entry, std::vector<queue::EntryResul
     oracle.Committed(entry.entry, result.results);
     oracle.CheckCounts(store_->table());
     if (entry.entry.header.index % kEntriesPerGroupCheck == 0) {
-      oracle.CheckGroups(store_->table(), store_->machine().holdings());
+      oracle.CheckGroups(store_->table(), store_->machine().lease_index());
     }
     CheckHolds(store_->table(), entry.entry, world_->profile().options.planted_bug);
   }

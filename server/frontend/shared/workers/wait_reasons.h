@@ -1,4 +1,4 @@
-// Tells a caller what a task waits for: turns its holds (server/queue/views/holds.h) and its queue's workers into
+// Tells a caller what a task waits for: turns its holds (server/queue/views/wait_causes.h) and its queue's workers into
 // reasons with sentences. Pure.
 #ifndef FILA_SERVER_FRONTEND_SHARED_WORKERS_WAIT_REASONS_H_
 #define FILA_SERVER_FRONTEND_SHARED_WORKERS_WAIT_REASONS_H_

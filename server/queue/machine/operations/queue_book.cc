@@ -6,8 +6,8 @@
 
 #include "common/proto/proto_fields.h"
 #include "server/queue/rows/cluster_span.h"
-#include "server/queue/rows/looks.h"
 #include "server/queue/rows/token_bucket.h"
+#include "server/queue/rows/wake_ups.h"
 #include "server/queue/rules/first_release.h"
 
 namespace fila::queue {
@@ -77,9 +77,9 @@ bool IsCreatedBy(QueueSettings settings, const QueueSettings& asked) {
   return wanted.SerializeAsString() == settings.SerializeAsString();
 }
 
-// An empty queue stays for one or two such periods. All looks are at the end of one, so a busy queue needs only one row
-// per period. A shorter dedup window shortens it.
-constexpr int64_t kLookPeriodUs = 3'000'000;
+// An empty queue stays for one or two such periods. All wake-ups are at the end of one, so a busy queue needs only one
+// row per period. A shorter dedup window shortens it.
+constexpr int64_t kWakeUpPeriodUs = 3'000'000;
 
 bool MayGo(const CachedQueue& queue) {
   return queue.settings.temporary() && queue.row.tasks() == 0 && queue.row.groups == 0 &&
@@ -202,22 +202,22 @@ void QueueBook::ConfigureGroup(const storage::v1::ConfigureGroupCommand& command
   repeats_.KeepOutcome(nullptr, command.request_id(), *result);
 }
 
-void QueueBook::PlanLook(CachedQueue* queue) {
+void QueueBook::PlanWakeUp(CachedQueue* queue) {
   if (!MayGo(*queue)) return;
   const int64_t window_us = queue->settings.dedup_window_us();
-  const int64_t period_us = std::clamp(window_us, int64_t{1}, kLookPeriodUs);
+  const int64_t period_us = std::clamp(window_us, int64_t{1}, kWakeUpPeriodUs);
   const int64_t kept_us = std::max(window_us, queue->row.had_keys ? kKeyedIdKeptUs : 0);
-  const int64_t look_us = (Later(entry_.now_us, queue->dormant() ? kept_us : period_us) / period_us + 1) * period_us;
-  queue->row.look_us = look_us;
-  AddLook(RowKind::kQueue, queue->row.number, look_us, &meta_, &ledger_);
+  const int64_t wake_up_us = (Later(entry_.now_us, queue->dormant() ? kept_us : period_us) / period_us + 1) * period_us;
+  queue->row.wake_up_us = wake_up_us;
+  AddWakeUp(RowKind::kQueue, queue->row.number, wake_up_us, &meta_, &ledger_);
 }
 
-void QueueBook::Look(uint32_t number, int64_t due_us) {
+void QueueBook::WakeUp(uint32_t number, int64_t due_us) {
   if (!ledger_.Get(NumberKey(RowKind::kQueueName, number, &key_), &value_)) return;
   CachedQueue* queue = queues_.Find(number);
-  if (queue->row.look_us != due_us || queue->changed || !MayGo(*queue)) return;
+  if (queue->row.wake_up_us != due_us || queue->changed || !MayGo(*queue)) return;
   if (queue->dormant()) return queues_.Forget(queue);
-  // Each step of a sweep changes the queue, which plans another look.
+  // Each step of a sweep changes the queue, which plans another wake-up.
   if (!sweeper_.IsPlanned(number)) FreeName(queue, DormantQueueName(queue->name));
 }
 

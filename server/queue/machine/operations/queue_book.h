@@ -50,9 +50,9 @@ class QueueBook {
   void Delete(const storage::v1::DeleteQueueCommand& command, storage::v1::QueueOutcome* outcome);
 
   // Call this for each queue that the entry has changed.
-  void PlanLook(CachedQueue* queue);
+  void PlanWakeUp(CachedQueue* queue);
   // An empty temporary queue becomes dormant, and a dormant one is forgotten, if that is still planned for `due_us`.
-  void Look(uint32_t number, int64_t due_us);
+  void WakeUp(uint32_t number, int64_t due_us);
 
  private:
   void ChangeSettings(CachedQueue* queue, const storage::v1::ConfigureQueueCommand& command);

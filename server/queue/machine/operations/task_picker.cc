@@ -140,7 +140,7 @@ std::vector<Candidate> TaskPicker::FindNamed(const CachedQueue& queue, const sto
 
 bool TaskPicker::WaitsAsSuspect(const CachedQueue& queue, const TaskRow& row, std::string_view worker_id) {
   return rules_.AllowedFor(queue, worker_id) != Allowed::kAll || !rules_.HasRoomForSuspect(queue, row.lane) ||
-         (NeedsWholeWorker(queue, row) && holdings_.HoldsAny(queue.row.number, worker_id));
+         (NeedsWholeWorker(queue, row) && lease_index_.HoldsAny(queue.row.number, worker_id));
 }
 
 // In an ordered group, no task passes another.

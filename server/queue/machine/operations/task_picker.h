@@ -35,8 +35,8 @@
 #include "server/queue/machine/state/task_states.h"
 #include "server/queue/rows/queue_cache.h"
 #include "server/queue/rules/delivery_rules.h"
-#include "server/queue/rules/holdings.h"
 #include "server/queue/rules/lane_heads.h"
+#include "server/queue/rules/lease_index.h"
 
 namespace fila::queue {
 
@@ -46,13 +46,13 @@ using Suspects = std::vector<std::pair<std::string, std::string>>;
 // It changes no task. It parks and wakes lanes, and notes in the queue how far it got with suspects. Not thread-safe.
 class TaskPicker {
  public:
-  TaskPicker(const AppliedEntry& entry, const Ledger& ledger, QueueCache& queues, const Holdings& holdings,
+  TaskPicker(const AppliedEntry& entry, const Ledger& ledger, QueueCache& queues, const LeaseIndex& lease_index,
              LaneIndex& lane_index, LaneHeads& lane_heads, DeliveryRules& rules, Lanes& lanes, ReadyHints& ready_hints,
              const TaskStates& states)
       : entry_(entry),
         ledger_(ledger),
         queues_(queues),
-        holdings_(holdings),
+        lease_index_(lease_index),
         lane_index_(lane_index),
         lane_heads_(lane_heads),
         rules_(rules),
@@ -106,7 +106,7 @@ class TaskPicker {
   const AppliedEntry& entry_;
   const Ledger& ledger_;
   QueueCache& queues_;
-  const Holdings& holdings_;
+  const LeaseIndex& lease_index_;
   LaneIndex& lane_index_;
   LaneHeads& lane_heads_;
   DeliveryRules& rules_;

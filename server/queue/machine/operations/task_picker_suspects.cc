@@ -133,7 +133,7 @@ void TaskPicker::OfferSuspect(CachedQueue* queue, const std::string& worker_id, 
   }
   // Such suspects take turns with the other tasks, or a single worker would do nothing else.
   if (!found->empty() && (place != found->begin() || queue->row.others_next)) return;
-  if (!holdings_.HoldsAny(queue->row.number, worker_id)) {
+  if (!lease_index_.HoldsAny(queue->row.number, worker_id)) {
     found->assign(1, suspect);
   } else if (!rules_.IsFreeingWorker(*queue)) {
     queues_.Touch(queue);

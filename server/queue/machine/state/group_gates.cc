@@ -17,7 +17,7 @@ constexpr Work kGroupStepBudget = {.rows = 4000, .bytes = uint64_t{1} << 20};
 constexpr int64_t kForgetGroupsEveryUs = 100'000;
 
 // When something changes for the group; 0: never.
-int64_t NextLookUs(const GroupRow& row) {
+int64_t NextWakeUpUs(const GroupRow& row) {
   if (row.snoozed_until_us != 0) return row.snoozed_until_us;
   if (row.next_us() != 0) return row.next_us();
   if (row.has_settings() || row.bucket.FullUs() == 0) return 0;
@@ -112,7 +112,7 @@ void GroupGates::HandleDue() {
     const GroupName name = GroupOfDueKey(key);
     CachedQueue* queue = queues_.Find(name.queue);
     GroupRow row = rules_.ReadGroup(*queue, name.group);
-    FILA_INVARIANT(row.look_us == DueTimeOf(key), "a due row outlived its group");
+    FILA_INVARIANT(row.wake_up_us == DueTimeOf(key), "a due row outlived its group");
     Refresh(queue, name.group, &row);
   }
 }
@@ -145,7 +145,7 @@ bool GroupGates::Review(CachedQueue* queue) {
 }
 
 void GroupGates::Advance(const CachedQueue& queue, GroupRow* row) const {
-  if (queue.deleted()) *row = {.look_us = row->look_us, .exists = row->exists};
+  if (queue.deleted()) *row = {.wake_up_us = row->wake_up_us, .exists = row->exists};
   row->written_us = entry_.now_us;
   row->bucket = row->bucket.At(row->written_us, rules_.GroupRate(queue, *row));
   if (row->snoozed_until_us <= row->written_us) row->snoozed_until_us = 0;
@@ -154,20 +154,20 @@ void GroupGates::Advance(const CachedQueue& queue, GroupRow* row) const {
 void GroupGates::Store(CachedQueue* queue, std::string_view group, GroupRow* row) {
   queues_.Touch(queue);
   const uint32_t number = queue->row.number;
-  const int64_t look_us = NextLookUs(*row);
+  const int64_t wake_up_us = NextWakeUpUs(*row);
   const int64_t opens_us = row->stopped() ? 0 : row->next_us();
   if (opens_us != 0 && (queue->opens_us <= row->written_us || opens_us < queue->opens_us)) queue->opens_us = opens_us;
-  // A look that comes too early plans the next one. So most deliveries leave the due row alone.
-  if (row->look_us <= row->written_us || row->look_us > look_us) {
-    if (row->look_us != 0) ledger_.Delete(GroupDueKey(row->look_us, {number, group}, &key_));
-    row->look_us = look_us;
-    if (look_us != 0) {
-      ledger_.Put(GroupDueKey(look_us, {number, group}, &key_), "");
-      meta_.group_due_us = std::min(meta_.group_due_us, look_us);
+  // A wake-up that comes too early plans the next one. So most deliveries leave the due row alone.
+  if (row->wake_up_us <= row->written_us || row->wake_up_us > wake_up_us) {
+    if (row->wake_up_us != 0) ledger_.Delete(GroupDueKey(row->wake_up_us, {number, group}, &key_));
+    row->wake_up_us = wake_up_us;
+    if (wake_up_us != 0) {
+      ledger_.Put(GroupDueKey(wake_up_us, {number, group}, &key_), "");
+      meta_.group_due_us = std::min(meta_.group_due_us, wake_up_us);
     }
   }
   NameKey(RowKind::kGroup, number, group, &key_);
-  if (look_us != 0 || row->has_settings()) {
+  if (wake_up_us != 0 || row->has_settings()) {
     ledger_.Put(key_, Encoded(*row, &value_));
     if (!row->exists) ++queue->row.groups;
   } else if (row->exists) {

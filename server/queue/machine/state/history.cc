@@ -7,8 +7,8 @@
 #include "common/proto/history_bytes.h"
 #include "server/queue/rows/attempts.h"
 #include "server/queue/rows/cluster_span.h"
-#include "server/queue/rows/looks.h"
 #include "server/queue/rows/lookup.h"
+#include "server/queue/rows/wake_ups.h"
 
 namespace fila::queue {
 namespace {
@@ -21,7 +21,7 @@ constexpr uint64_t kKeptBytesMin = 128;
 constexpr uint64_t kTrimNumbersMin = 4;
 constexpr uint64_t kTrimNumbersMax = 64;
 // A history is looked at no more often than this.
-constexpr int64_t kHistoryLookPeriodUs = 1'000'000;
+constexpr int64_t kHistoryWakeUpPeriodUs = 1'000'000;
 // Moved content has its task's number in the history above this, so it takes no place from other tasks.
 constexpr uint64_t kMovedPlacesFrom = uint64_t{1} << 62;
 
@@ -125,7 +125,7 @@ bool History::Trim(CachedQueue* queue, uint64_t tasks_max, const Work& until) {
     numbers = std::min(2 * numbers, kTrimNumbersMax);
   }
   if (HasSurplus(*queue)) return false;
-  if (queue->row.history.tasks != 0) PlanLook(queue);
+  if (queue->row.history.tasks != 0) PlanWakeUp(queue);
   return true;
 }
 
@@ -150,13 +150,13 @@ uint64_t History::TrimOldest(CachedQueue* queue, uint64_t numbers) {
   return found.size();
 }
 
-void History::PlanLook(CachedQueue* queue) {
+void History::PlanWakeUp(CachedQueue* queue) {
   HistoryRow& history = queue->row.history;
   const int64_t due_us = Later(history.oldest_us, queue->settings.keep_done_us());
-  const int64_t look_us = Later(due_us - due_us % kHistoryLookPeriodUs, kHistoryLookPeriodUs);
-  if (history.look_us > entry_.now_us && history.look_us <= look_us) return;
-  history.look_us = look_us;
-  AddLook(RowKind::kKept, queue->row.number, look_us, &meta_, &ledger_);
+  const int64_t wake_up_us = Later(due_us - due_us % kHistoryWakeUpPeriodUs, kHistoryWakeUpPeriodUs);
+  if (history.wake_up_us > entry_.now_us && history.wake_up_us <= wake_up_us) return;
+  history.wake_up_us = wake_up_us;
+  AddWakeUp(RowKind::kKept, queue->row.number, wake_up_us, &meta_, &ledger_);
 }
 
 void History::Remove(CachedQueue* queue, uint64_t number, const KeptRow& kept) {

@@ -31,7 +31,7 @@ class History {
   void Keep(CachedQueue* queue, std::string_view task_id, const TaskRow& row, LeaseEnd end);
 
   // Takes about `tasks_max` tasks out, if they must go. Stops when the entry's work has reached `until`. Returns true
-  // if no more must go; it has then planned to look again.
+  // if no more must go; it has then planned a wake-up.
   bool Trim(CachedQueue* queue, uint64_t tasks_max, const Work& until);
 
   // Returns how many of the tasks are gone now, so a repeat has the same outcome.
@@ -44,7 +44,7 @@ class History {
   bool HasSurplus(const CachedQueue& queue) const;
   // Looks at the `numbers` lowest numbers. Returns how many tasks it found.
   uint64_t TrimOldest(CachedQueue* queue, uint64_t numbers);
-  void PlanLook(CachedQueue* queue);
+  void PlanWakeUp(CachedQueue* queue);
   void Remove(CachedQueue* queue, uint64_t number, const KeptRow& kept);
   // The row that recognises repeats of a task has its result too.
   void EraseResult(const CachedQueue& queue, const KeptRow& kept);

@@ -38,7 +38,7 @@ void LeaseBook::Load() {
     const TaskName name = DecodeTaskName(bytes);
     TaskRow row;
     if (!FindRows(ledger_.table(), name.queue, name.task_id, &key_, &row_bytes_, &row)) continue;
-    holdings_.Add(name.queue, row);
+    lease_index_.Add(name.queue, row);
     if (!row.request_id.empty()) Report(row.worker_id, row.request_id, 1);
   }
 }
@@ -61,7 +61,7 @@ void LeaseBook::Add(const CachedQueue& queue, std::string_view task_id, const Ta
   ledger_.Put(DueKey(RowKind::kLeaseDue, row.due_us, row.token, &key_),
               Encoded(TaskName{queue.row.number, task_id}, &value_));
   deadlines_.Add(row.due_us);
-  holdings_.Add(queue.row.number, row);
+  lease_index_.Add(queue.row.number, row);
 }
 
 void LeaseBook::MoveDeadline(const CachedQueue& queue, std::string_view task_id, const TaskRow& row,
@@ -86,7 +86,7 @@ bool LeaseBook::GiveBackSkippedTime(const CachedQueue& queue, std::string_view t
 void LeaseBook::Drop(const CachedQueue& queue, TaskRow* row) {
   ledger_.Delete(DueKey(RowKind::kLeaseDue, row->due_us, row->token, &key_));
   deadlines_.Remove(row->due_us);
-  holdings_.Remove(queue.row.number, *row);
+  lease_index_.Remove(queue.row.number, *row);
   if (!row->request_id.empty()) DropFromRequest(queue, *row);
   row->due_us = 0;
   row->skipped_us = 0;

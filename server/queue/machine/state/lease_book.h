@@ -13,16 +13,16 @@
 #include "server/queue/machine/state/clock_book.h"
 #include "server/queue/outcome.h"
 #include "server/queue/rows/queue_cache.h"
-#include "server/queue/rules/holdings.h"
 #include "server/queue/rules/lease_deadlines.h"
+#include "server/queue/rules/lease_index.h"
 
 namespace fila::queue {
 
 // Not thread-safe.
 class LeaseBook {
  public:
-  LeaseBook(const AppliedEntry& entry, Ledger& ledger, Holdings& holdings, const ClockBook& clock, Hints& hints)
-      : entry_(entry), ledger_(ledger), holdings_(holdings), clock_(clock), hints_(hints) {}
+  LeaseBook(const AppliedEntry& entry, Ledger& ledger, LeaseIndex& lease_index, const ClockBook& clock, Hints& hints)
+      : entry_(entry), ledger_(ledger), lease_index_(lease_index), clock_(clock), hints_(hints) {}
 
   // Reads all leases into memory. Call this once, at the start or after a restore.
   void Load();
@@ -62,7 +62,7 @@ class LeaseBook {
 
   const AppliedEntry& entry_;
   Ledger& ledger_;
-  Holdings& holdings_;
+  LeaseIndex& lease_index_;
   const ClockBook& clock_;
   Hints& hints_;
   LeaseDeadlines deadlines_;

@@ -76,9 +76,9 @@ void ReadyHints::NoteLimitedWorkers(const CachedQueue& queue, ReadyCount* hint) 
   if (!rules_.HasRoomForTrial(queue)) hint->ready = hint->others;
   if (hint->ready == 0) return;
   for (const std::string& worker_id : queue.passed_over) {
-    if (holdings_.HoldsAny(queue.row.number, worker_id)) hint->limited[worker_id] = Allowed::kOthers;
+    if (lease_index_.HoldsAny(queue.row.number, worker_id)) hint->limited[worker_id] = Allowed::kOthers;
   }
-  for (const auto& [worker_id, trial] : holdings_.TrialsOf(queue.row.number)) {
+  for (const auto& [worker_id, trial] : lease_index_.TrialsOf(queue.row.number)) {
     hint->limited[worker_id] = trial.alone ? Allowed::kNothing : Allowed::kOthers;
   }
   if (rules_.IsFreeingWorker(queue)) hint->limited[*queue.row.freed_worker] = Allowed::kNothing;

@@ -12,15 +12,15 @@
 #include "server/queue/outcome.h"
 #include "server/queue/rows/queue_cache.h"
 #include "server/queue/rules/delivery_rules.h"
-#include "server/queue/rules/holdings.h"
+#include "server/queue/rules/lease_index.h"
 
 namespace fila::queue {
 
 // Not thread-safe.
 class ReadyHints {
  public:
-  ReadyHints(const AppliedEntry& entry, const Holdings& holdings, LaneIndex& lane_index, DeliveryRules& rules)
-      : entry_(entry), holdings_(holdings), lane_index_(lane_index), rules_(rules) {}
+  ReadyHints(const AppliedEntry& entry, const LeaseIndex& lease_index, LaneIndex& lane_index, DeliveryRules& rules)
+      : entry_(entry), lease_index_(lease_index), lane_index_(lane_index), rules_(rules) {}
 
   void Note(const CachedQueue& queue);
   // After Note: a dequeue has found that all ready tasks but the suspects belong to busy groups.
@@ -35,7 +35,7 @@ class ReadyHints {
   void NoteLimitedWorkers(const CachedQueue& queue, ReadyCount* hint) const;
 
   const AppliedEntry& entry_;
-  const Holdings& holdings_;
+  const LeaseIndex& lease_index_;
   LaneIndex& lane_index_;
   DeliveryRules& rules_;
   std::map<std::string, ReadyCount> by_queue_;

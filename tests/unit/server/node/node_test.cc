@@ -69,7 +69,7 @@ class PreparedRows final : public store::LockedStore {
  public:
   absl::Status Read(const store::ViewName&, const store::View& view) override {
     std::lock_guard lock(mutex_);
-    view({.table = table_, .holdings = machine_.holdings()});
+    view({.table = table_, .lease_index = machine_.lease_index()});
     return absl::OkStatus();
   }
   void GiveWay() override { gave_way += 1; }

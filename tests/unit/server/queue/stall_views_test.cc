@@ -10,7 +10,7 @@ namespace {
 
 class StallViewsTest : public MachineFixture {
  protected:
-  StallPage Leased(const std::string& from = "") { return ReadLeasedStalls(table_, machine_->holdings(), from); }
+  StallPage Leased(const std::string& from = "") { return ReadLeasedStalls(table_, machine_->lease_index(), from); }
 
   void Replace(const std::string& task_id, int64_t delay_us) {
     storage::v1::TaskToAdd task = DelayedTask(task_id, delay_us);

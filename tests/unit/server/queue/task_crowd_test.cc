@@ -25,7 +25,7 @@ class TaskCrowd : public CustomerFixture {
     }
     Add(tasks);
   }
-  uint64_t DemandNow() { return ReadDemand(table_, machine_->holdings(), "q").At(now_us_); }
+  uint64_t DemandNow() { return ReadDemand(table_, machine_->lease_index(), "q").At(now_us_); }
 };
 
 TEST_F(TaskCrowd, APausedGroupHasAnAgeButNoDemand) {

@@ -140,7 +140,7 @@ TEST_F(TaskCustomerTest, TheSuspectsOfAPausedGroupAreNoDemand) {
   Take(2);
   Pass(31 * kSecondUs);
   Run({Pause("a")});
-  EXPECT_EQ(ReadDemand(table_, machine_->holdings(), "q").At(now_us_), 1U);
+  EXPECT_EQ(ReadDemand(table_, machine_->lease_index(), "q").At(now_us_), 1U);
 }
 
 TEST_F(TaskCustomerTest, ATaskThatWasDeliveredIsNotReplaced) {

@@ -5,7 +5,7 @@
 #include "absl/strings/str_join.h"
 #include "server/queue/rules/rotation.h"
 #include "server/queue/views/demand.h"
-#include "server/queue/views/holds.h"
+#include "server/queue/views/wait_causes.h"
 #include "tests/unit/server/queue/customer_fixture.h"
 
 namespace fila::queue::testing {
@@ -45,7 +45,7 @@ class TaskFairness : public CustomerFixture {
   storage::v1::TaskDetails Get(const std::string& task_id) {
     return ReadTask(table_, "q", task_id).value().tasks().at(0);
   }
-  uint64_t DemandIn(int64_t span_us) { return ReadDemand(table_, machine_->holdings(), "q").At(now_us_ + span_us); }
+  uint64_t DemandIn(int64_t span_us) { return ReadDemand(table_, machine_->lease_index(), "q").At(now_us_ + span_us); }
 };
 
 TEST_F(TaskFairness, ATaskKeepsItsPlaceOnceAndThenTakesTurns) {
@@ -300,7 +300,7 @@ TEST_F(TaskFairness, ATaskNamesTheHigherPriorityThatUsesItsGroupsRate) {
   LimitGroups(1000, 1);
   Work(1);
   storage::v1::TaskPage page = ReadTask(table_, "q", "low").value();
-  AddHolds(table_, machine_->holdings(), "q", 1, &page);
+  AddHolds(table_, machine_->lease_index(), "q", 1, &page);
   const storage::v1::Hold& hold = page.tasks(0).holds().at(1);
   EXPECT_EQ(hold.kind(), storage::v1::Hold::KIND_PRIORITY);
   EXPECT_EQ(hold.holders().at(0).task_id(), "p");

@@ -325,7 +325,7 @@ TEST_F(TaskHistoryTest, ARestoreShiftsItsTimes) {
        {task.enqueued_us(), task.kept().leased_us(), task.kept().ended_us(), history.oldest_us}) {
     EXPECT_EQ(time_us, kStartUs + 50 * kSecondUs);
   }
-  EXPECT_EQ(history.look_us, FindQueue(table_, "q")->history.look_us + 50 * kSecondUs);
+  EXPECT_EQ(history.wake_up_us, FindQueue(table_, "q")->history.wake_up_us + 50 * kSecondUs);
 }
 
 // Every task ends in the end, in one of all ways.

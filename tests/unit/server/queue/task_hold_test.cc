@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "server/queue/views/blockers.h"
 #include "server/queue/views/demand.h"
-#include "server/queue/views/holders.h"
-#include "server/queue/views/holds.h"
+#include "server/queue/views/wait_causes.h"
 #include "tests/unit/server/queue/machine_fixture.h"
 
 namespace fila::queue::testing {
@@ -83,12 +83,12 @@ class TaskHold : public MachineFixture {
 
   TaskDetails Details(const std::string& task_id) {
     storage::v1::TaskPage page = ReadTask(table_, "q", task_id).value();
-    AddHolds(table_, machine_->holdings(), "q", kHoldersNamedMax, &page);
+    AddHolds(table_, machine_->lease_index(), "q", kHoldersNamedMax, &page);
     return page.tasks().at(0);
   }
   std::vector<std::string> Holds(const std::string& task_id) { return HoldsAsText(Details(task_id)); }
-  TaskDetails Oldest() { return ReadOldestWaiting(table_, machine_->holdings(), "q"); }
-  uint64_t Wanted() { return ReadDemand(table_, machine_->holdings(), "q").At(now_us_); }
+  TaskDetails Oldest() { return ReadOldestWaiting(table_, machine_->lease_index(), "q"); }
+  uint64_t Wanted() { return ReadDemand(table_, machine_->lease_index(), "q").At(now_us_); }
 };
 
 TEST_F(TaskHold, NothingHoldsATaskThatOnlyWaitsForItsTurn) {
@@ -138,7 +138,7 @@ TEST_F(TaskHold, ALimitNamesItsHoldersAlsoAfterARestart) {
   EXPECT_THAT(Holds("d"), IsEmpty());
   TakeOne("w3");
   EXPECT_THAT(Holds("d"), ElementsAre("QUEUE_LIMIT 2 b@w2 c@w3"));
-  EXPECT_THAT(machine_->holdings().Leases(Counts().number), SizeIs(2));
+  EXPECT_THAT(machine_->lease_index().Leases(Counts().number), SizeIs(2));
   Restart();
   EXPECT_THAT(Holds("d"), ElementsAre("QUEUE_LIMIT 2 b@w2 c@w3"));
 }
@@ -305,7 +305,7 @@ TEST_F(TaskHold, AListEndsEarlyWhenItsHoldsTakeTooMuchWork) {
   query.set_max_tasks(500);
   storage::v1::TaskPage page = ReadTasks(table_, query).value();
   const storage::v1::TaskPage whole = page;
-  AddHolds(table_, machine_->holdings(), "q", kHoldersListedMax, &page);
+  AddHolds(table_, machine_->lease_index(), "q", kHoldersListedMax, &page);
   ASSERT_LT(page.tasks_size(), whole.tasks_size());
   EXPECT_EQ(page.next(), whole.tasks(page.tasks_size()).place());
   for (const TaskDetails& task : page.tasks()) EXPECT_EQ(task.holds().at(0).holders(0).task_id(), "9-" + task.group());

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "server/queue/views/holds.h"
+#include "server/queue/views/wait_causes.h"
 #include "tests/unit/server/queue/customer_fixture.h"
 
 namespace fila::queue::testing {
@@ -42,7 +42,7 @@ TEST_F(KeyTurns, ANewerTaskWaitsForTheRunningOneCanBeReplacedAndBlocksNobody) {
     EXPECT_THAT(Drain(), IsEmpty());
   }
   storage::v1::TaskPage page = ReadTask(table_, "q", "v3").value();
-  AddHolds(table_, machine_->holdings(), "q", 1, &page);
+  AddHolds(table_, machine_->lease_index(), "q", 1, &page);
   ASSERT_EQ(page.tasks(0).holds_size(), 1);
   EXPECT_EQ(page.tasks(0).holds(0).kind(), storage::v1::Hold::KIND_KEY);
   EXPECT_EQ(page.tasks(0).holds(0).holders(0).task_id(), "v1");

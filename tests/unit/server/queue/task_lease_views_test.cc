@@ -11,7 +11,7 @@ namespace {
 
 class LeaseViews : public MachineFixture {
  protected:
-  HolderPage Holders(const std::string& from = "") { return ReadHolders(table_, machine_->holdings(), from); }
+  HolderPage Holders(const std::string& from = "") { return ReadHolders(table_, machine_->lease_index(), from); }
 };
 
 TEST_F(LeaseViews, ShowOnlyLiveLeasesOfTheQueue) {

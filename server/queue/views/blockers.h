@@ -1,9 +1,9 @@
 // Finds the tasks that others wait for, with bounded work. Pure.
 //
-// Leases are indexed in memory (holdings.h), so those are always found. Suspects and retries have no index by group:
+// Leases are indexed in memory (lease_index.h), so those are always found. Suspects and retries have no index by group:
 // it looks at the first kWaitersSeenMax of each, once. The counts are exact in any case.
-#ifndef FILA_SERVER_QUEUE_VIEWS_HOLDERS_H_
-#define FILA_SERVER_QUEUE_VIEWS_HOLDERS_H_
+#ifndef FILA_SERVER_QUEUE_VIEWS_BLOCKERS_H_
+#define FILA_SERVER_QUEUE_VIEWS_BLOCKERS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -19,16 +19,16 @@ namespace fila::queue {
 inline constexpr size_t kWaitersSeenMax = 1000;
 
 // Which tasks of a group count. Each value includes those before it.
-enum class Holding : uint8_t { kLeases, kSuspects, kRetries };
+enum class Blocking : uint8_t { kLeases, kSuspects, kRetries };
 
 // The functions that take a hold add to its holders and their count. Not thread-safe.
-class Holders {
+class Blockers {
  public:
   // `named_max`: how many holders a hold names.
-  Holders(DeliveryView* view, int named_max) : view_(view), named_max_(named_max) {}
+  Blockers(DeliveryView* view, int named_max) : view_(view), named_max_(named_max) {}
 
   void AddLeasesOfQueue(storage::v1::Hold* hold);
-  void AddGroup(uint32_t number, const LaneRow& lane, Holding holding, storage::v1::Hold* hold);
+  void AddGroup(uint32_t number, const LaneRow& lane, Blocking blocking, storage::v1::Hold* hold);
   void AddTask(uint64_t sequence, storage::v1::Hold* hold);
 
   // The places of tasks; kNoSequence if none was found.
@@ -59,4 +59,4 @@ class Holders {
 
 }  // namespace fila::queue
 
-#endif  // FILA_SERVER_QUEUE_VIEWS_HOLDERS_H_
+#endif  // FILA_SERVER_QUEUE_VIEWS_BLOCKERS_H_

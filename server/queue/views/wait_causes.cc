@@ -1,4 +1,4 @@
-#include "server/queue/views/holds.h"
+#include "server/queue/views/wait_causes.h"
 
 #include <map>
 #include <optional>
@@ -9,8 +9,8 @@
 #include "server/queue/rows/lookup.h"
 #include "server/queue/rows/token_bucket.h"
 #include "server/queue/rules/disk_limit.h"
+#include "server/queue/views/blockers.h"
 #include "server/queue/views/delivery_view.h"
-#include "server/queue/views/holders.h"
 #include "server/queue/views/ready_times.h"
 
 namespace fila::queue {
@@ -42,12 +42,12 @@ Hold::Kind KindOfDelay(const TaskRow& row) {
 class Explainer {
  public:
   Explainer(DeliveryView* view, int holders_max, PlantedBug bug)
-      : view_(view), rules_(view->rules()), queue_(view->queue()), holders_(view, holders_max), bug_(bug) {
+      : view_(view), rules_(view->rules()), queue_(view->queue()), blockers_(view, holders_max), bug_(bug) {
     FindQueueLimit();
     FindTrials();
   }
 
-  Holders& holders() { return holders_; }
+  Blockers& blockers() { return blockers_; }
 
   // `row` is that of a ready or delayed task.
   void Explain(const TaskRow& row, TaskDetails* task) {
@@ -71,7 +71,7 @@ class Explainer {
     const bool room_for_trial = rules_.HasRoomForTrial(queue_);
     if (suspect && !room_for_trial) add(trials_);
     add(lane.row.priority < TopPriority().value() ? TopPriority() : lane.ahead);
-    const bool some_have_tasks = !view_->holdings().Leases(queue_.row.number).empty();
+    const bool some_have_tasks = !view_->lease_index().Leases(queue_.row.number).empty();
     if (NeedsWholeWorker(queue_, row) && some_have_tasks) return add(HoldOf(Hold::KIND_LAST_ATTEMPT));
     add(suspect && room_for_trial ? trials_ : taken_);
     if (rules_.IsFreeingWorker(queue_)) add(Freed());
@@ -101,8 +101,8 @@ class Explainer {
     if (const uint32_t ahead = by_rate ? rules_.LaneAhead(lane.row) : 0) {
       std::string bytes;
       const LaneRow other = rules_.ReadLane(ahead, &bytes);
-      holders_.AddTask(holders_.FirstReady(ahead, other),
-                       &lane.ahead.emplace(HoldOf(Hold::KIND_PRIORITY, other.priority)));
+      blockers_.AddTask(blockers_.FirstReady(ahead, other),
+                        &lane.ahead.emplace(HoldOf(Hold::KIND_PRIORITY, other.priority)));
     }
     return lane;
   }
@@ -110,7 +110,7 @@ class Explainer {
   Hold ByKey(const TaskRow& row) {
     Hold hold = HoldOf(Hold::KIND_KEY);
     const std::optional<TaskRow> running = FindRunning(view_->table(), queue_.row, row.replace_key);
-    if (running.has_value()) holders_.AddTask(running->sequence, &hold);
+    if (running.has_value()) blockers_.AddTask(running->sequence, &hold);
     return hold;
   }
 
@@ -131,7 +131,7 @@ class Explainer {
     Hold hold = rules_.IsOrdered(queue_, lane.row)
                     ? HoldOf(Hold::KIND_GROUP_ORDER)
                     : HoldOf(Hold::KIND_GROUP_LIMIT, rules_.GroupLimit(queue_, lane.row.group));
-    holders_.AddGroup(lane.number, lane.row, Holding::kLeases, &hold);
+    blockers_.AddGroup(lane.number, lane.row, Blocking::kLeases, &hold);
     return hold;
   }
 
@@ -141,17 +141,17 @@ class Explainer {
     if (rules_.IsOrdered(queue_, lane.row)) {
       hold = HoldOf(Hold::KIND_GROUP_ORDER);
       if (full) {
-        holders_.AddGroup(lane.number, lane.row, Holding::kRetries, &hold);
+        blockers_.AddGroup(lane.number, lane.row, Blocking::kRetries, &hold);
       } else {
         lane.first = FirstOfGroup(lane);
-        holders_.AddTask(lane.first, &hold);
+        blockers_.AddTask(lane.first, &hold);
       }
     } else if (full) {
       hold = HoldOf(Hold::KIND_GROUP_LIMIT, rules_.GroupLimit(queue_, lane.row.group));
-      holders_.AddGroup(lane.number, lane.row, Holding::kSuspects, &hold);
+      blockers_.AddGroup(lane.number, lane.row, Blocking::kSuspects, &hold);
     } else if (!view_->HasTurn(lane.row) && lane.closed_by.empty() && queue_.settings.groups_were_ordered()) {
       hold = HoldOf(Hold::KIND_FORMER_ORDER);
-      holders_.AddGroup(lane.number, lane.row, Holding::kRetries, &hold);
+      blockers_.AddGroup(lane.number, lane.row, Blocking::kRetries, &hold);
     }
     return hold;
   }
@@ -159,7 +159,7 @@ class Explainer {
   uint64_t FirstOfGroup(const Lane& lane) {
     const Lane* first = &lane;
     while (const uint32_t ahead = rules_.LaneAhead(first->row)) first = &LaneOf(ahead);
-    return holders_.FirstReady(first->number, first->row);
+    return blockers_.FirstReady(first->number, first->row);
   }
 
   // The highest priority that can deliver a task. Suspects don't count, because other tasks pass them.
@@ -170,7 +170,7 @@ class Explainer {
       if (lane.priority == 0) return false;
       if (room == uint64_t{0}) return true;
       hold.set_value(lane.priority);
-      holders_.AddTask(holders_.FirstReady(number, lane), &hold);
+      blockers_.AddTask(blockers_.FirstReady(number, lane), &hold);
       return false;
     });
     return hold;
@@ -179,18 +179,18 @@ class Explainer {
   void FindQueueLimit() {
     const uint64_t full_at = IsPlanted(PlantedBug::kHoldInvented, bug_) ? 1 : 0;
     if (rules_.RoomInQueue(queue_) != full_at) return;
-    holders_.AddLeasesOfQueue(&queue_limit_.emplace(HoldOf(Hold::KIND_QUEUE_LIMIT, queue_.settings.max_leased())));
+    blockers_.AddLeasesOfQueue(&queue_limit_.emplace(HoldOf(Hold::KIND_QUEUE_LIMIT, queue_.settings.max_leased())));
   }
 
   void FindTrials() {
     const Hold of_suspects = rules_.HasRoomForTrial(queue_) ? HoldOf(Hold::KIND_ONE_SUSPECT_EACH)
                                                             : HoldOf(Hold::KIND_SUSPECTS_MAX, kTrialsMax);
-    for (const auto& [worker_id, trial] : view_->holdings().TrialsOf(queue_.row.number)) {
+    for (const auto& [worker_id, trial] : view_->lease_index().TrialsOf(queue_.row.number)) {
       if (!trials_.has_value()) trials_ = of_suspects;
-      holders_.AddTask(trial.sequence, &*trials_);
+      blockers_.AddTask(trial.sequence, &*trials_);
       if (!trial.alone) continue;
       if (!taken_.has_value()) taken_ = HoldOf(Hold::KIND_WORKER_TAKEN);
-      holders_.AddTask(trial.sequence, &*taken_);
+      blockers_.AddTask(trial.sequence, &*taken_);
     }
   }
 
@@ -203,7 +203,7 @@ class Explainer {
   DeliveryView* view_;
   DeliveryRules& rules_;
   const CachedQueue& queue_;
-  Holders holders_;
+  Blockers blockers_;
   PlantedBug bug_;
   std::map<uint32_t, Lane> lanes_;
   std::optional<Hold> queue_limit_;
@@ -237,9 +237,9 @@ std::vector<Hold> HoldsOfGroup(DeliveryView* view, const GroupRow& group) {
   return holds;
 }
 
-void AddHolds(const Table& table, const Holdings& holdings, std::string_view queue, int holders_max,
+void AddHolds(const Table& table, const LeaseIndex& lease_index, std::string_view queue, int holders_max,
               storage::v1::TaskPage* page, PlantedBug bug) {
-  DeliveryView view(table, holdings, queue);
+  DeliveryView view(table, lease_index, queue);
   if (!view.has_queue()) return;
   std::optional<Explainer> explainer;
   std::string key;
@@ -262,14 +262,14 @@ void AddHolds(const Table& table, const Holdings& holdings, std::string_view que
   }
 }
 
-TaskDetails ReadOldestWaiting(const Table& table, const Holdings& holdings, std::string_view queue) {
-  DeliveryView view(table, holdings, queue);
+TaskDetails ReadOldestWaiting(const Table& table, const LeaseIndex& lease_index, std::string_view queue) {
+  DeliveryView view(table, lease_index, queue);
   TaskDetails task;
   if (!view.has_queue() || view.queue().row.ready + view.queue().row.delayed == 0) return task;
   const QueueRow& counts = view.queue().row;
   const bool ready = counts.ready > 0;
   Explainer explainer(&view, kHoldersNamedMax, PlantedBug::kNone);
-  const uint64_t place = ready ? FindReadyTimes(table, counts).oldest : explainer.holders().OldestDelayed();
+  const uint64_t place = ready ? FindReadyTimes(table, counts).oldest : explainer.blockers().OldestDelayed();
   task.set_task_id(FindTaskId(table, counts.number, place));
   task.set_state(ready ? storage::v1::TASK_STATE_READY : storage::v1::TASK_STATE_DELAYED);
   std::string key;

@@ -1,4 +1,4 @@
-#include "server/queue/rules/holdings.h"
+#include "server/queue/rules/lease_index.h"
 
 namespace fila::queue {
 namespace {
@@ -11,7 +11,7 @@ void CountDown(Counts* counts, const Key& key) {
 
 }  // namespace
 
-void Holdings::Add(uint32_t queue, const TaskRow& row) {
+void LeaseIndex::Add(uint32_t queue, const TaskRow& row) {
   OfQueue& held = queues_[queue];
   auto worker = held.leases.find(row.worker_id);
   if (worker == held.leases.end()) worker = held.leases.emplace(row.worker_id, 0).first;
@@ -21,7 +21,7 @@ void Holdings::Add(uint32_t queue, const TaskRow& row) {
   held.places.insert(held.places.end(), {row.lane, row.sequence});
 }
 
-void Holdings::Remove(uint32_t queue, const TaskRow& row) {
+void LeaseIndex::Remove(uint32_t queue, const TaskRow& row) {
   OfQueue& held = queues_[queue];
   CountDown(&held.leases, row.worker_id);
   if (row.lane != 0) CountDown(&in_lane_, row.lane);
@@ -30,22 +30,22 @@ void Holdings::Remove(uint32_t queue, const TaskRow& row) {
   if (held.leases.empty()) queues_.erase(queue);
 }
 
-bool Holdings::HoldsAny(uint32_t queue, std::string_view worker_id) const {
+bool LeaseIndex::HoldsAny(uint32_t queue, std::string_view worker_id) const {
   const auto held = queues_.find(queue);
   return held != queues_.end() && held->second.leases.contains(worker_id);
 }
 
-const Holdings::Trials& Holdings::TrialsOf(uint32_t queue) const {
+const LeaseIndex::Trials& LeaseIndex::TrialsOf(uint32_t queue) const {
   const auto held = queues_.find(queue);
   return held == queues_.end() ? nothing_.trials : held->second.trials;
 }
 
-const Holdings::Places& Holdings::Leases(uint32_t queue) const {
+const LeaseIndex::Places& LeaseIndex::Leases(uint32_t queue) const {
   const auto held = queues_.find(queue);
   return held == queues_.end() ? nothing_.places : held->second.places;
 }
 
-void Holdings::VisitHolders(uint32_t queue, std::string_view worker_id, const HolderVisitor& visit) const {
+void LeaseIndex::VisitHolders(uint32_t queue, std::string_view worker_id, const HolderVisitor& visit) const {
   for (auto held = queues_.lower_bound(queue); held != queues_.end(); ++held) {
     const auto& leases = held->second.leases;
     for (auto at = leases.lower_bound(held->first == queue ? worker_id : ""); at != leases.end(); ++at) {

@@ -1,6 +1,6 @@
 // Remembers which workers hold leases. Rebuilt at start from the leases in the table, so it is the same on every node.
-#ifndef FILA_SERVER_QUEUE_RULES_HOLDINGS_H_
-#define FILA_SERVER_QUEUE_RULES_HOLDINGS_H_
+#ifndef FILA_SERVER_QUEUE_RULES_LEASE_INDEX_H_
+#define FILA_SERVER_QUEUE_RULES_LEASE_INDEX_H_
 
 #include <cstdint>
 #include <functional>
@@ -16,7 +16,7 @@
 namespace fila::queue {
 
 // Not thread-safe.
-class Holdings {
+class LeaseIndex {
  public:
   // A leased suspect.
   struct Trial {
@@ -58,4 +58,4 @@ class Holdings {
 
 }  // namespace fila::queue
 
-#endif  // FILA_SERVER_QUEUE_RULES_HOLDINGS_H_
+#endif  // FILA_SERVER_QUEUE_RULES_LEASE_INDEX_H_

@@ -1,4 +1,4 @@
-#include "server/queue/views/holders.h"
+#include "server/queue/views/blockers.h"
 
 #include <algorithm>
 #include <limits>
@@ -19,20 +19,20 @@ constexpr size_t kPlacesAtOnce = 50;
 
 }  // namespace
 
-void Holders::AddLeasesOfQueue(Hold* hold) {
+void Blockers::AddLeasesOfQueue(Hold* hold) {
   hold->set_holder_count(hold->holder_count() + view_->queue().row.leased);
   NameLeases(0, std::numeric_limits<uint32_t>::max(), hold);
 }
 
-void Holders::AddGroup(uint32_t number, const LaneRow& lane, Holding holding, Hold* hold) {
+void Blockers::AddGroup(uint32_t number, const LaneRow& lane, Blocking blocking, Hold* hold) {
   std::vector<uint32_t> lanes = view_->lanes().Siblings(lane);
   lanes.push_back(number);
   std::string bytes;
   for (const uint32_t one : lanes) {
     const LaneRow row = view_->rules().ReadLane(one, &bytes);
-    const uint64_t leased = view_->holdings().LeasedIn(one);
-    const uint64_t suspects = holding >= Holding::kSuspects ? row.suspects : 0;
-    const uint64_t retries = holding >= Holding::kRetries ? row.busy - row.suspects - leased : 0;
+    const uint64_t leased = view_->lease_index().LeasedIn(one);
+    const uint64_t suspects = blocking >= Blocking::kSuspects ? row.suspects : 0;
+    const uint64_t retries = blocking >= Blocking::kRetries ? row.busy - row.suspects - leased : 0;
     hold->set_holder_count(hold->holder_count() + leased + suspects + retries);
     if (leased > 0) NameLeases(one, one, hold);
     if (suspects > 0) Name(Suspects()[one], hold);
@@ -40,12 +40,12 @@ void Holders::AddGroup(uint32_t number, const LaneRow& lane, Holding holding, Ho
   }
 }
 
-void Holders::AddTask(uint64_t sequence, Hold* hold) {
+void Blockers::AddTask(uint64_t sequence, Hold* hold) {
   hold->set_holder_count(hold->holder_count() + 1);
   Name({sequence}, hold);
 }
 
-uint64_t Holders::FirstReady(uint32_t number, const LaneRow& lane) const {
+uint64_t Blockers::FirstReady(uint32_t number, const LaneRow& lane) const {
   uint64_t first = kNoSequence;
   if (lane.ready == 0) return first;
   if (view_->rules().IsRotationNext(view_->queue(), lane)) {
@@ -61,7 +61,7 @@ uint64_t Holders::FirstReady(uint32_t number, const LaneRow& lane) const {
   return first;
 }
 
-uint64_t Holders::OldestDelayed() {
+uint64_t Blockers::OldestDelayed() {
   const QueueRow& queue = view_->queue().row;
   PlaceRange range{.from = std::max(queue.oldest, queue.removed_below), .line_to = queue.head};
   std::string key;
@@ -78,7 +78,7 @@ uint64_t Holders::OldestDelayed() {
   return DueFirst().oldest;
 }
 
-std::optional<Hold::Holder> Holders::Describe(uint64_t sequence) const {
+std::optional<Hold::Holder> Blockers::Describe(uint64_t sequence) const {
   const QueueRow& queue = view_->queue().row;
   Hold::Holder holder;
   holder.set_task_id(FindTaskId(view_->table(), queue.number, sequence));
@@ -94,16 +94,16 @@ std::optional<Hold::Holder> Holders::Describe(uint64_t sequence) const {
   return holder;
 }
 
-void Holders::Name(const std::vector<uint64_t>& places, Hold* hold) const {
+void Blockers::Name(const std::vector<uint64_t>& places, Hold* hold) const {
   for (const uint64_t sequence : places) {
     if (IsFull(*hold)) return;
     if (std::optional<Hold::Holder> holder = Describe(sequence)) *hold->add_holders() = *std::move(holder);
   }
 }
 
-void Holders::NameLeases(uint32_t first_lane, uint32_t last_lane, Hold* hold) const {
+void Blockers::NameLeases(uint32_t first_lane, uint32_t last_lane, Hold* hold) const {
   const QueueRow& queue = view_->queue().row;
-  const Holdings::Places& leases = view_->holdings().Leases(queue.number);
+  const LeaseIndex::Places& leases = view_->lease_index().Leases(queue.number);
   auto lease = leases.lower_bound({first_lane, queue.removed_below});
   for (size_t seen = 0; seen < kWaitersSeenMax && lease != leases.end(); ++seen, ++lease) {
     if (lease->first > last_lane || IsFull(*hold)) return;
@@ -113,7 +113,7 @@ void Holders::NameLeases(uint32_t first_lane, uint32_t last_lane, Hold* hold) co
 
 // A lease moves `ready_from` just past its task. So the retry of an ordered group is there, unless an older task has
 // joined the lane since.
-void Holders::NameRetries(uint32_t number, const LaneRow& lane, uint64_t retries, Hold* hold) {
+void Blockers::NameRetries(uint32_t number, const LaneRow& lane, uint64_t retries, Hold* hold) {
   if (IsFull(*hold)) return;
   const QueueRow& queue = view_->queue().row;
   const std::string task_id = FindTaskId(view_->table(), queue.number, lane.ready_from - 1);
@@ -126,7 +126,7 @@ void Holders::NameRetries(uint32_t number, const LaneRow& lane, uint64_t retries
   Name(is_there ? std::vector<uint64_t>{row.sequence} : DueFirst().retries[number], hold);
 }
 
-Holders::Places& Holders::Suspects() {
+Blockers::Places& Blockers::Suspects() {
   if (suspects_.has_value()) return *suspects_;
   Places& places = suspects_.emplace();
   std::string from;
@@ -141,7 +141,7 @@ Holders::Places& Holders::Suspects() {
 }
 
 // Among the delayed tasks of all queues.
-Holders::Delayed& Holders::DueFirst() {
+Blockers::Delayed& Blockers::DueFirst() {
   if (due_first_.has_value()) return *due_first_;
   Delayed& delayed = due_first_.emplace(Delayed{});
   const QueueRow& queue = view_->queue().row;
