@@ -12,7 +12,7 @@ fila_layer(NAME fila_queue
     machine/state/repeats.cc machine/state/set_book.cc machine/state/task_states.cc
     rows/attempts.cc rows/enqueue_parser.cc rows/group_row.cc rows/kept_row.cc rows/ledger.cc rows/lookup.cc
     rows/queue_cache.cc rows/queue_rows.cc rows/revocation_rows.cc rows/row_bytes.cc rows/row_keys.cc rows/row_kinds.cc
-    rows/rows.cc rows/table_rules.cc rows/task_tail.cc rows/token_bucket.cc
+    rows/row_options.cc rows/rows.cc rows/table_rules.cc rows/task_tail.cc rows/token_bucket.cc
     rules/delivery_rules.cc rules/disk_limit.cc rules/lane_heads.cc rules/lane_index.cc
     rules/lease_deadlines.cc rules/lease_index.cc rules/rotation.cc rules/warnings.cc
     views/blockers.cc views/cause.cc views/clock_views.cc views/delivery_view.cc views/demand.cc views/failed_tasks.cc

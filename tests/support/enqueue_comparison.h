@@ -32,8 +32,8 @@ inline std::string Differences(const queue::EnqueueView& view, const storage::v1
     task.set_time_limit_us(from.time_limit_us);
     task.set_group(std::string(from.group));
     task.set_set(std::string(from.set));
-    task.set_traceparent(std::string(from.trace.parent));
-    task.set_tracestate(std::string(from.trace.state));
+    task.set_traceparent(std::string(from.traceparent));
+    task.set_tracestate(std::string(from.tracestate));
     task.set_replace_key(std::string(from.replace_key));
     task.set_max_delay_us(from.max_delay_us);
     task.set_request(from.request);

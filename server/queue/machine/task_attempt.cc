@@ -5,6 +5,7 @@
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/lookup.h"
+#include "server/queue/rows/row_options.h"
 #include "server/queue/rules/first_release.h"
 #include "server/queue/rules/retry_delay.h"
 
@@ -147,17 +148,22 @@ bool TaskMachine::Move(CachedQueue* queue, std::string_view task_id, TaskRow* ro
   moved.queue = to.queue();
   moved.dedup_window_us = to.dedup_window_us();
   moved.max_attempts = to.max_attempts();
-  moved.tasks.push_back({.task_id = task_id, .delay_us = delay_us, .priority = lane.priority, .group = lane.group});
-  moved.tasks[0].time_limit_us = row->time_limit_us;
-  moved.tasks[0].webhook_id = row->webhook_id;
-  moved.tasks[0].redriven = row;
+  TaskToAddView& task = moved.tasks.emplace_back();
+  task.task_id = task_id;
+  task.redriven = row;
+  task.delay_us = delay_us;
+  task.priority = lane.priority;
+  task.group = lane.group;
+  CopyOptionsToView(*row, &task);
   std::string_view content = FindContent(ledger_.table(), queue->row.number, *row, &key_, &content_bytes);
-  moved.tasks[0].trace = TakeTrace(&content);
-  moved.tasks[0].trace.deferred = true;
-  moved.tasks[0].payload = ReadContent(content, [&](std::string_view name, std::string_view value) {
+  const TraceView trace = TakeTrace(&content);
+  task.traceparent = trace.parent;
+  task.tracestate = trace.state;
+  task.deferred = true;
+  task.payload = ReadContent(content, [&](std::string_view name, std::string_view value) {
     moved.headers.push_back({name, value});
   });
-  moved.tasks[0].headers_size = moved.headers.size();
+  task.headers_size = moved.headers.size();
   storage::v1::EnqueueOutcome added;
   enqueuer_.Enqueue(moved, &added);
   if (!added.exceptions().empty()) return false;  // even a task with the same content is another one

@@ -14,13 +14,20 @@
 
 namespace fila::queue {
 
+// A task's trace context. Without a parent, there is none.
+struct TraceView {
+  std::string_view parent = {};
+  std::string_view state = {};
+  bool deferred = false;  // as in fila.v1.LeasedTask
+};
+
 // A padded zero, so no count starts with it.
 inline constexpr std::string_view kTraced("\x80\0", 2);
 
 // An older build ignores a trace context, so its version's rules must too.
 inline TraceView TraceOf(const TaskToAddView& task, uint32_t apply_version) {
-  if (task.trace.parent.empty() || apply_version < kApplyVersionOfTraces) return {};
-  return {.parent = task.trace.parent, .state = task.trace.state, .deferred = task.trace.deferred || task.delay_us > 0};
+  if (task.traceparent.empty() || apply_version < kApplyVersionOfTraces) return {};
+  return {.parent = task.traceparent, .state = task.tracestate, .deferred = task.deferred || task.delay_us > 0};
 }
 
 inline void AppendContent(const TraceView& trace, std::span<const HeaderView> headers, std::string_view payload,

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/common/tasks/task_option_table.h"
+
 namespace fila::queue {
 namespace {
 
@@ -18,9 +20,10 @@ class WireReader {
   bool good() const { return good_; }
   bool done() const { return in_.empty() || !good_; }
 
-  // All tags used here have one byte.
-  uint32_t NextTag() {
+  // Only fields from number 16 on have a tag of several bytes.
+  uint64_t NextTag() {
     const auto tag = static_cast<uint8_t>(in_.front());
+    if (tag >= 0x80) return Varint();
     in_.remove_prefix(1);
     return tag;
   }
@@ -72,9 +75,9 @@ class WireReader {
 template <typename OnField>
 bool ReadFields(std::string_view in, uint32_t repeated_tag, const OnField& field) {
   WireReader reader(in);
-  uint32_t last = 0;
+  uint64_t last = 0;
   while (!reader.done()) {
-    const uint32_t tag = reader.NextTag();
+    const uint64_t tag = reader.NextTag();
     if (tag < last || (tag == last && tag != repeated_tag)) return false;
     last = tag;
     field(tag, &reader);
@@ -83,7 +86,7 @@ bool ReadFields(std::string_view in, uint32_t repeated_tag, const OnField& field
 }
 
 bool ReadHeader(std::string_view in, HeaderView* header) {
-  return ReadFields(in, 0, [&](uint32_t tag, WireReader* reader) {
+  return ReadFields(in, 0, [&](uint64_t tag, WireReader* reader) {
     switch (tag) {
       case Tag(1, kBytes):
         header->name = reader->Text();
@@ -97,10 +100,33 @@ bool ReadHeader(std::string_view in, HeaderView* header) {
   });
 }
 
+// Each returns whether `tag` is that of field `number`, and reads its value if so.
+template <typename Number>
+bool ReadOptionValue(uint64_t tag, uint32_t number, WireReader* reader, Number* value) {
+  if (tag != Tag(number, kVarint)) return false;
+  *value = static_cast<Number>(reader->Varint());
+  return true;
+}
+
+bool ReadOptionValue(uint64_t tag, uint32_t number, WireReader* reader, std::string_view* value) {
+  if (tag != Tag(number, kBytes)) return false;
+  *value = reader->Text();
+  return true;
+}
+
+// Returns false if `tag` is that of no option.
+bool ReadOption(uint64_t tag, WireReader* reader, ViewOptions* task) {
+  bool found = false;
+  task_options::ForEach([&](const auto& option) {
+    found = found || ReadOptionValue(tag, option.command_number, reader, &(task->*option.view));
+  });
+  return found;
+}
+
 bool ReadTask(std::string_view in, EnqueueView* view) {
   TaskToAddView task;
   task.headers_from = view->headers.size();
-  const bool read = ReadFields(in, Tag(3, kBytes), [&](uint32_t tag, WireReader* reader) {
+  const bool read = ReadFields(in, Tag(3, kBytes), [&](uint64_t tag, WireReader* reader) {
     switch (tag) {
       case Tag(1, kBytes):
         task.task_id = reader->Text();
@@ -111,44 +137,11 @@ bool ReadTask(std::string_view in, EnqueueView* view) {
       case Tag(3, kBytes):
         if (!ReadHeader(reader->Bytes(), &view->headers.emplace_back())) reader->Fail();
         return;
-      case Tag(4, kVarint):
-        task.delay_us = static_cast<int64_t>(reader->Varint());
-        return;
-      case Tag(5, kVarint):
-        task.priority = static_cast<uint32_t>(reader->Varint());
-        return;
-      case Tag(6, kVarint):
-        task.ttl_us = static_cast<int64_t>(reader->Varint());
-        return;
-      case Tag(7, kBytes):
-        task.group = reader->Text();
-        return;
-      case Tag(8, kVarint):
-        task.time_limit_us = static_cast<int64_t>(reader->Varint());
-        return;
-      case Tag(9, kBytes):
-        task.set = reader->Text();
-        return;
-      case Tag(10, kBytes):
-        task.trace.parent = reader->Text();
-        return;
-      case Tag(11, kBytes):
-        task.trace.state = reader->Text();
-        return;
-      case Tag(12, kBytes):
-        task.replace_key = reader->Text();
-        return;
-      case Tag(13, kVarint):
-        task.max_delay_us = static_cast<int64_t>(reader->Varint());
-        return;
       case Tag(14, kFixed32):
         task.request = reader->Fixed32();
         return;
-      case Tag(15, kBytes):
-        task.webhook_id = reader->Text();
-        return;
       default:
-        reader->Fail();
+        if (!ReadOption(tag, reader, &task)) reader->Fail();
     }
   });
   task.headers_size = view->headers.size() - task.headers_from;
@@ -199,7 +192,7 @@ void Clear(EnqueueView* view) {
 bool ReadBatch(std::string_view body, uint32_t* apply_version, std::vector<std::string_view>* commands) {
   *apply_version = 0;
   commands->clear();
-  return ReadFields(body, Tag(2, kBytes), [&](uint32_t tag, WireReader* reader) {
+  return ReadFields(body, Tag(2, kBytes), [&](uint64_t tag, WireReader* reader) {
     switch (tag) {
       case Tag(1, kVarint):
         *apply_version = static_cast<uint32_t>(reader->Varint());
@@ -219,7 +212,7 @@ bool ReadEnqueue(std::string_view command, EnqueueView* view) {
   const std::string_view enqueue = outer.Bytes();
   if (!outer.good() || !outer.done()) return false;
   Clear(view);
-  return ReadFields(enqueue, Tag(2, kBytes), [&](uint32_t tag, WireReader* reader) {
+  return ReadFields(enqueue, Tag(2, kBytes), [&](uint64_t tag, WireReader* reader) {
     switch (tag) {
       case Tag(1, kBytes):
         view->queue = reader->Text();
@@ -261,21 +254,13 @@ void ViewEnqueue(const storage::v1::EnqueueCommand& command, EnqueueView* view) 
   view->run_of = command.run_of();
   view->temporary = command.temporary();
   for (const storage::v1::TaskToAdd& task : command.tasks()) {
-    view->tasks.push_back({.task_id = task.task_id(),
-                           .payload = task.payload(),
-                           .headers_from = view->headers.size(),
-                           .headers_size = static_cast<size_t>(task.headers_size()),
-                           .delay_us = task.delay_us(),
-                           .priority = task.priority(),
-                           .ttl_us = task.ttl_us(),
-                           .group = task.group(),
-                           .time_limit_us = task.time_limit_us(),
-                           .set = task.set(),
-                           .trace = {.parent = task.traceparent(), .state = task.tracestate()},
-                           .replace_key = task.replace_key(),
-                           .max_delay_us = task.max_delay_us(),
-                           .request = task.request(),
-                           .webhook_id = task.webhook_id()});
+    TaskToAddView& viewed = view->tasks.emplace_back();
+    viewed.task_id = task.task_id();
+    viewed.payload = task.payload();
+    viewed.headers_from = view->headers.size();
+    viewed.headers_size = static_cast<size_t>(task.headers_size());
+    viewed.request = task.request();
+    task_options::ForEach([&](const auto& option) { viewed.*option.view = option.command.Get(task); });
     for (const storage::v1::Header& header : task.headers()) view->headers.push_back({header.name(), header.value()});
   }
 }

@@ -1,7 +1,8 @@
 // Parses enqueues, the most frequent commands, and the batch around them, without copying. Leaves every encoding that
 // protobuf's own serialiser would not produce to protobuf, so that both always agree.
 //
-// A new field of EnqueueCommand or TaskToAdd must be added to three places here: the view, ReadEnqueue and ViewEnqueue.
+// A task's options follow from server/common/tasks/task_option_table.h. Any other new field of EnqueueCommand or
+// TaskToAdd must be added to three places here: the view, ReadEnqueue and ViewEnqueue.
 #ifndef FILA_SERVER_QUEUE_ROWS_ENQUEUE_PARSER_H_
 #define FILA_SERVER_QUEUE_ROWS_ENQUEUE_PARSER_H_
 
@@ -13,6 +14,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "fila/storage/v1/command.pb.h"
+#include "server/common/tasks/task_options.h"
 
 namespace fila::queue {
 
@@ -23,31 +25,16 @@ struct HeaderView {
   std::string_view value;
 };
 
-// A task's trace context. Without a parent, there is none.
-struct TraceView {
-  std::string_view parent = {};
-  std::string_view state = {};
-  bool deferred = false;  // as in fila.v1.LeasedTask; not a field of commands
-};
-
 // A storage::v1::TaskToAdd. It has `headers_size` of the command's headers, starting at `headers_from`.
-struct TaskToAddView {
+struct TaskToAddView : ViewOptions {
   std::string_view task_id;
   std::string_view payload;
   size_t headers_from = 0;
   size_t headers_size = 0;
-  int64_t delay_us = 0;
-  uint32_t priority = 0;
-  int64_t ttl_us = 0;
-  std::string_view group = {};
-  int64_t time_limit_us = 0;
-  std::string_view set = {};
-  TraceView trace = {};
-  std::string_view replace_key = {};
-  int64_t max_delay_us = 0;
   uint32_t request = 0;
-  std::string_view webhook_id = {};
-  const TaskRow* redriven = nullptr;  // what it was in another queue; not a field of commands
+  // Not fields of commands:
+  bool deferred = false;              // as in fila.v1.LeasedTask, even without a delay
+  const TaskRow* redriven = nullptr;  // what it was in another queue
 };
 
 // A storage::v1::EnqueueCommand, as views into its bytes. Can be reused; both functions that fill it reset it first.

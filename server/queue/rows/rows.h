@@ -74,6 +74,7 @@
 
 #include "common/cluster/ids.h"
 #include "server/common/consensus/configuration.h"
+#include "server/common/tasks/task_options.h"
 #include "server/queue/outcome.h"
 #include "server/queue/rows/lane_turn.h"
 #include "server/queue/rows/row_bytes.h"
@@ -373,7 +374,7 @@ struct ProgressRow {
 void WriteProgress(const ProgressRow& progress, RowWriter* writer);
 ProgressRow ReadProgress(RowReader* reader);
 
-struct TaskRow {
+struct TaskRow : RowOptions {
   TaskState state = TaskState::kReady;
   LeaseEnd last_end = LeaseEnd::kNone;
   bool in_line = false;        // has a row of kind kLine, not kLater
@@ -397,7 +398,6 @@ struct TaskRow {
   int64_t ready_us = 0;            // ready: since then; 0: since it was enqueued
   bool dropped = false;            // cancelled: because its ttl ended
   std::vector<uint32_t> extended;  // leased: ids of the calls that extended the lease
-  int64_t time_limit_us = 0;       // its own; 0: that of the queue applies
   bool at_time_limit = false;      // leased: the deadline is the end of the time limit
   bool lacked_room = false;        // leased: a low disk has refused its completion
   bool in_retry_index = false;     // has a row of kind kRetrying
@@ -431,7 +431,6 @@ struct TaskRow {
   bool held = false;            // delayed: only until the task that is leased with its key is done
   bool brought_back = false;    // has a key, and took a cancelled task's id. Replaced: so did its successor
   bool displaced = false;       // replaced by such a task, which may be an older version
-  std::string webhook_id;       // until it ends
   // Views into the decoded bytes, or into the command.
   std::string_view worker_id;       // leased: who has it; ended: who acked it by name
   std::string_view request_id;      // leased

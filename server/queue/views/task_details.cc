@@ -5,6 +5,7 @@
 
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/lookup.h"
+#include "server/queue/rows/row_options.h"
 #include "server/queue/views/views.h"
 
 namespace fila::queue {
@@ -103,13 +104,12 @@ void FillTask(const Table& table, std::string_view task_id, const TaskRow& row, 
   task->set_due_us(row.due_us);
   task->set_place(row.sequence);
   task->set_token(row.token);
-  task->set_time_limit_us(row.time_limit_us);
+  CopyOptionsToDetails(row, task);
   task->set_content_bytes(row.content_bytes);
   task->set_snoozes(row.snoozes);
   task->set_retrying(IsRetriedAfterFailure(row));
   if (row.snoozes != 0 && row.state != TaskState::kEnded) task->set_snooze_reason(row.snooze_reason);
   if (!row.replace_key.empty()) task->set_replace_key(row.replace_key);
-  if (!row.webhook_id.empty()) task->set_webhook_id(row.webhook_id);
   if (row.state != TaskState::kEnded) task->set_set(FindSetName(table, row.member_of));
   if (row.state != TaskState::kLeased) return;
   task->set_worker_id(row.worker_id.data(), row.worker_id.size());

@@ -11,6 +11,7 @@
 #include "common/text/number.h"
 #include "server/frontend/shared/requests/bounds.h"
 #include "server/frontend/shared/requests/enqueue_plan.h"
+#include "server/frontend/shared/requests/option_plan.h"
 #include "server/frontend/shared/requests/preview.h"
 
 namespace fila::api {
@@ -121,7 +122,6 @@ Refusal PlanRerun(const v1::RerunTaskRequest& request, const ApiSettings&, std::
   return std::nullopt;
 }
 
-// The copy has no replace key, or an old payload would replace a newer one.
 std::string RerunOf(const std::string& queue, storage::v1::TaskDetails kept, const std::string& new_task_id,
                     std::string_view request_id, const ApiSettings& settings) {
   storage::v1::Command made;
@@ -131,9 +131,7 @@ std::string RerunOf(const std::string& queue, storage::v1::TaskDetails kept, con
   task->set_request(HashOfRequestId(request_id));
   task->set_payload(std::move(*kept.mutable_payload()));
   task->mutable_headers()->Swap(kept.mutable_headers());
-  task->set_priority(kept.priority());
-  task->set_group(kept.group());
-  task->set_time_limit_us(kept.time_limit_us());
+  PlanOptionsOfRerun(kept, task);
   return made.SerializeAsString();
 }
 

@@ -7,28 +7,24 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/uuid.h"
-#include "common/text/trace_context.h"
 #include "common/time/first_delay.h"
 #include "fila/storage/v1/command.pb.h"
 #include "server/common/consensus/crc32c.h"
 #include "server/frontend/shared/requests/bounds.h"
+#include "server/frontend/shared/requests/option_plan.h"
 
 namespace fila::api {
 namespace {
-
-constexpr size_t kWebhookIdBytesMax = 128;
 
 // A task's position in its request. Used to name its fields in errors.
 struct TaskPlace {
   int position = -1;  // -1: the request has one task
   bool names_queue = false;
 
-  std::string Field(const char* name) const {
-    return position < 0 ? absl::StrCat("task.", name) : absl::StrCat("tasks[", position, "].", name);
-  }
+  std::string Name() const { return position < 0 ? "task" : absl::StrCat("tasks[", position, "]"); }
+  std::string Field(const char* name) const { return absl::StrCat(Name(), ".", name); }
 };
 
 Refusal CheckHeaders(const v1::NewTask& task, TaskPlace place) {
@@ -54,93 +50,18 @@ void CopyHeaders(const v1::NewTask& task, storage::v1::TaskToAdd* out) {
   }
 }
 
-Refusal CopySchedule(const v1::NewTask& task, TaskPlace place, absl::Time now, storage::v1::TaskToAdd* out) {
-  if (task.has_delay()) {
-    const std::optional<int64_t> delay_us = ToDelay(task.delay());
-    if (!delay_us) return BadDelay(place.Field("delay"));
-    out->set_delay_us(*delay_us);
-  } else if (task.has_deliver_at()) {
-    constexpr int64_t kFirstSecond = -62'135'596'800;  // the year 1, from google/protobuf/timestamp.proto
-    const int64_t seconds = task.deliver_at().seconds();
-    const int32_t nanos = task.deliver_at().nanos();
-    const absl::Time at = absl::FromUnixSeconds(seconds) + absl::Nanoseconds(nanos);
-    if (seconds < kFirstSecond || nanos < 0 || nanos >= 1'000'000'000 || at > now + kDelayMax) {
-      return BadField(place.Field("deliver_at"), "DELIVER_AT_OUT_OF_RANGE",
-                      "must be a valid time, at most 366 days from now");
-    }
-    // The command has a delay, because cluster time can be far from the wall clock.
-    out->set_delay_us(std::max<int64_t>(0, absl::ToInt64Microseconds(at - now)));
+// The command has a delay, because cluster time can be far from the wall clock.
+Refusal CopyDeliverAt(const v1::NewTask& task, TaskPlace place, absl::Time now, storage::v1::TaskToAdd* out) {
+  constexpr int64_t kFirstSecond = -62'135'596'800;  // the year 1, from google/protobuf/timestamp.proto
+  const int64_t seconds = task.deliver_at().seconds();
+  const int32_t nanos = task.deliver_at().nanos();
+  const absl::Time at = absl::FromUnixSeconds(seconds) + absl::Nanoseconds(nanos);
+  if (seconds < kFirstSecond || nanos < 0 || nanos >= 1'000'000'000 || at > now + kDelayMax) {
+    return BadField(place.Field("deliver_at"), "DELIVER_AT_OUT_OF_RANGE",
+                    "must be a valid time, at most 366 days from now");
   }
+  out->set_delay_us(std::max<int64_t>(0, absl::ToInt64Microseconds(at - now)));
   return std::nullopt;
-}
-
-Refusal CopyOrder(const v1::NewTask& task, TaskPlace place, storage::v1::TaskToAdd* out) {
-  if (task.priority() > kPriorityMax) return BadField(place.Field("priority"), "PRIORITY_OUT_OF_RANGE", "must be 0-9");
-  out->set_priority(task.priority());
-  if (!IsZero(task.ttl())) {
-    const std::optional<absl::Duration> ttl = ToDuration(task.ttl());
-    if (!ttl || *ttl < absl::Seconds(1) || *ttl > kTtlMax) {
-      return BadField(place.Field("ttl"), "TTL_OUT_OF_RANGE", "must be from 1s to 366 days (31622400s)");
-    }
-    out->set_ttl_us(ToMicrosUp(*ttl));
-  }
-  if (task.group().empty()) return std::nullopt;
-  if (Refusal r = CheckName(task.group(), kGroupBytesMax, place.Field("group"), "GROUP_INVALID")) return r;
-  out->set_group(task.group());
-  return std::nullopt;
-}
-
-Refusal CopyTrace(const v1::NewTask& task, TaskPlace place, storage::v1::TaskToAdd* out) {
-  if (task.traceparent().empty()) {
-    if (task.tracestate().empty()) return std::nullopt;
-    return BadField(place.Field("tracestate"), "TRACESTATE_INVALID", "needs a traceparent");
-  }
-  if (!IsTraceparent(task.traceparent())) {
-    return BadField(place.Field("traceparent"), "TRACEPARENT_INVALID",
-                    "must be a W3C traceparent: 00-TRACE-SPAN-FLAGS, with 32, 16 and 2 lowercase hex digits, and no id "
-                    "of only zeros");
-  }
-  std::optional<std::string> state = FitTracestate(task.tracestate());
-  if (!state.has_value()) {
-    return BadField(place.Field("tracestate"), "TRACESTATE_INVALID",
-                    "must be a W3C tracestate: up to 32 entries such as vendor=value, separated by commas");
-  }
-  out->set_traceparent(task.traceparent());
-  out->set_tracestate(*std::move(state));
-  return std::nullopt;
-}
-
-Refusal CopyReplaceKey(const v1::NewTask& task, TaskPlace place, storage::v1::TaskToAdd* out) {
-  if (task.replace_key().empty()) {
-    if (IsZero(task.max_delay())) return std::nullopt;
-    return BadField(place.Field("max_delay"), "MAX_DELAY_WITHOUT_REPLACE_KEY", "needs a replace_key");
-  }
-  const std::string field = place.Field("replace_key");
-  if (Refusal r = CheckName(task.replace_key(), kReplaceKeyBytesMax, field, "REPLACE_KEY_INVALID")) return r;
-  if (!task.set().empty()) {
-    return BadField(field, "REPLACE_KEY_WITH_SET",
-                    "can't be used with set, where a replaced task would count as failed");
-  }
-  const std::optional<int64_t> max_delay_us = ToDelay(task.max_delay());
-  if (!max_delay_us) return BadDelay(place.Field("max_delay"));
-  out->set_replace_key(task.replace_key());
-  out->set_max_delay_us(*max_delay_us);
-  return std::nullopt;
-}
-
-Refusal CopyWebhookId(const v1::NewTask& task, TaskPlace place, const ApiSettings& settings,
-                      storage::v1::TaskToAdd* out) {
-  const std::string& id = task.webhook_id();
-  if (id.empty()) return std::nullopt;
-  const auto is_allowed = [](char c) {
-    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || c == '_';
-  };
-  if (id.size() > kWebhookIdBytesMax || !std::ranges::all_of(id, is_allowed)) {
-    return BadField(place.Field("webhook_id"), "WEBHOOK_ID_INVALID",
-                    "must have at most 128 letters, digits, dashes and underscores");
-  }
-  out->set_webhook_id(id);
-  return Require(kWebhookIds, settings);
 }
 
 Refusal CheckTtl(const storage::v1::TaskToAdd& task, TaskPlace place) {
@@ -163,21 +84,10 @@ Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& se
                     absl::StrCat("must have at most ", settings.max_payload_bytes, " bytes (--max_payload_bytes)"));
   }
   if (Refusal refusal = CheckHeaders(task, place)) return refusal;
-  if (task.has_deliver_at()) now += settings.own_clock_behind();
-  if (Refusal refusal = CopySchedule(task, place, now, out)) return refusal;
-  if (Refusal refusal = CopyOrder(task, place, out)) return refusal;
-  if (task.has_time_limit()) {
-    int64_t limit_us = 0;
-    if (Refusal r = CopyTimeLimit(task.time_limit(), place.Field("time_limit"), &limit_us)) return r;
-    out->set_time_limit_us(limit_us);
+  if (task.has_deliver_at()) {
+    if (Refusal refusal = CopyDeliverAt(task, place, now + settings.own_clock_behind(), out)) return refusal;
   }
-  if (!task.set().empty()) {
-    if (Refusal refusal = CheckSetName(task.set(), place.Field("set"))) return refusal;
-    out->set_set(task.set());
-  }
-  if (Refusal refusal = CopyReplaceKey(task, place, out)) return refusal;
-  if (Refusal refusal = CopyTrace(task, place, out)) return refusal;
-  if (Refusal refusal = CopyWebhookId(task, place, settings, out)) return refusal;
+  if (Refusal refusal = PlanOptions(task, settings, out)) return InField(place.Name(), *std::move(refusal));
   // Naming the field costs an allocation, which a valid task is spared.
   if (CheckRequestId(task.request_id())) return CheckRequestId(task.request_id(), place.Field("request_id"));
   out->set_request(HashOfRequestId(task.request_id()));

@@ -6,6 +6,7 @@
 
 #include "common/cluster/ids.h"
 #include "common/proto/proto_time.h"
+#include "server/frontend/shared/requests/option_plan.h"
 #include "server/frontend/shared/requests/validation.h"
 #include "server/frontend/shared/requests/warnings.h"
 
@@ -208,17 +209,12 @@ void FillTask(const std::string& queue, const storage::v1::TaskDetails& details,
   if (details.due_us() != 0 && details.state() != storage::v1::TASK_STATE_DEAD) {
     *task->mutable_due_time() = ToProto(absl::FromUnixMicros(details.due_us()));
   }
-  task->set_priority(details.priority());
-  task->set_group(details.group());
+  FillOptions(details, task);
   if (details.expires_us() != 0) *task->mutable_expire_time() = ToProto(absl::FromUnixMicros(details.expires_us()));
-  if (details.time_limit_us() != 0) *task->mutable_time_limit() = ToProto(absl::Microseconds(details.time_limit_us()));
-  task->set_set(details.set());
   task->set_snoozes(details.snoozes());
   task->set_retrying(details.retrying());
   task->set_snooze_reason(details.snooze_reason());
-  task->set_replace_key(details.replace_key());
   task->set_replaced_by(details.replaced_by());
-  task->set_webhook_id(details.webhook_id());
   if (details.has_progress()) FillProgress(details.progress(), task->mutable_progress());
   const bool ended =
       details.state() == storage::v1::TASK_STATE_ENDED || details.state() == storage::v1::TASK_STATE_CANCELLED;

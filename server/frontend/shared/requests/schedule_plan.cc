@@ -9,6 +9,7 @@
 #include "common/time/time_text.h"
 #include "server/frontend/shared/requests/bounds.h"
 #include "server/frontend/shared/requests/enqueue_plan.h"
+#include "server/frontend/shared/requests/option_plan.h"
 #include "server/schedules/cron.h"
 #include "server/schedules/ticks.h"
 
@@ -143,13 +144,7 @@ void FillSchedule(const storage::v1::ScheduleState& from, v1::ListedSchedule* to
   v1::NewTask* shown = schedule->mutable_task();
   shown->set_payload(task.payload());
   for (const storage::v1::Header& header : task.headers()) (*shown->mutable_headers())[header.name()] = header.value();
-  if (task.delay_us() > 0) *shown->mutable_delay() = ToProto(absl::Microseconds(task.delay_us()));
-  if (task.ttl_us() > 0) *shown->mutable_ttl() = ToProto(absl::Microseconds(task.ttl_us()));
-  if (task.time_limit_us() > 0) *shown->mutable_time_limit() = ToProto(absl::Microseconds(task.time_limit_us()));
-  shown->set_priority(task.priority());
-  shown->set_group(task.group());
-  shown->set_replace_key(task.replace_key());
-  if (task.max_delay_us() > 0) *shown->mutable_max_delay() = ToProto(absl::Microseconds(task.max_delay_us()));
+  FillOptions(task, shown);
   to->set_paused(from.paused());
   if (from.next_us() != 0) *to->mutable_next_time() = ToProto(absl::FromUnixMicros(from.next_us()));
   if (from.last_us() != 0) *to->mutable_last_time() = ToProto(absl::FromUnixMicros(from.last_us()));

@@ -12,6 +12,7 @@
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/hash.h"
 #include "server/queue/rows/lookup.h"
+#include "server/queue/rows/row_options.h"
 #include "server/queue/rules/warnings.h"
 
 namespace fila::queue {
@@ -271,11 +272,10 @@ void Enqueuer::Redrive(CachedQueue* queue, const EnqueueView& command, const Tas
 void Enqueuer::AdmitTask(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, TaskRow* row) {
   row->call = command.call;
   if (entry_.version >= kApplyVersionOfReusedIds) row->request = task.request;
-  if (entry_.version >= kApplyVersionOfWebhookIds) row->webhook_id = task.webhook_id;
+  CopyOptionsToRow(task, entry_.version, row);
   row->epoch = entry_.epoch;
   row->index = entry_.index;
   row->enqueued_us = entry_.now_us;
-  if (entry_.version >= kApplyVersionOfTimeLimits) row->time_limit_us = std::max<int64_t>(task.time_limit_us, 0);
   states_.CountNew(queue, row);
   const auto add = [&](int64_t due_us) {
     const bool revoked = revoker_.Admit({queue->row.number, task.task_id}, HeadersOf(command, task), row);
@@ -338,7 +338,7 @@ void Enqueuer::AddFollowUp(SetState* set) {
   enqueue_.headers = {{kSetHeaders[0], set->name()}, {kSetHeaders[1], done}, {kSetHeaders[2], failed}};
   TaskToAddView& task = enqueue_.tasks.front();
   task.task_id = set->task_id();
-  task.trace.deferred = true;
+  task.deferred = true;
   task.headers_size = enqueue_.headers.size();
   TaskRow row;
   row.follow_up_of = set->number();
