@@ -20,7 +20,7 @@ absl::Status GuardView(const std::function<void()>& view) {
   try {
     view();
   } catch (const std::exception& error) {
-    return absl::InternalError(error.what());
+    return absl::UnknownError(error.what());
   }
   return absl::OkStatus();
 }

@@ -9,7 +9,7 @@
 
 namespace fila {
 
-// Runs `view`, and returns INTERNAL with the reason if it throws or breaks an invariant. It is then cut short, so it
+// Runs `view`, and returns UNKNOWN with the reason if it throws or breaks an invariant. It is then cut short, so it
 // must change nothing that others use. Invariants of other threads still end the process. Calls can be nested.
 absl::Status GuardView(const std::function<void()>& view);
 

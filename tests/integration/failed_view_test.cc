@@ -62,9 +62,9 @@ class FailedView : public ::testing::Test {
     Start();
   }
 
-  void ExpectFailure(const std::string& path, const std::string& text) {
+  void ExpectFailure(const std::string& path, const std::string& text, int status = 500) {
     const HttpResult result = Get(path);
-    EXPECT_EQ(result.status, 500) << path;
+    EXPECT_EQ(result.status, status) << path;
     EXPECT_THAT(result.body, AllOf(HasSubstr("READ_FAILED"), HasSubstr(text))) << path;
   }
   int LogLinesWith(const std::string& text) {
@@ -151,7 +151,7 @@ TEST_F(FailedViewAlone, AReadErrorOfAViewDoesNotFailTheNextWrite) {
   }
   ASSERT_EQ(damaged, 1);
   ASSERT_NO_FATAL_FAILURE(Start());
-  ExpectFailure("/v1/queues/bad/tasks/y", "bad");
+  ExpectFailure("/v1/queues/bad/tasks/y", "bad", 503);
   EXPECT_THAT(cluster_.log(1), HasSubstr("checksum mismatch"));
   EXPECT_EQ(Get("/v1/queues/bad/tasks/x").status, 200);
   ExpectThatItStillApplies();

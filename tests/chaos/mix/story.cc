@@ -29,7 +29,6 @@ bool FaultExplains(const google::rpc::Status& status) {
   const std::string reason = ReasonOf(status);
   const client::Failure failure = client::Classify(status);
   if (reason == "NODE_NOT_READY" || reason == "NODE_NOT_REACHABLE") return true;
-  if (reason == "READ_FAILED" && status.message().find("store is damaged") != std::string::npos) return true;
   if (reason == "BATCH_ABORTED" || (absl::IsInternal(failure.status) && !reason.empty())) return false;
   return failure.retry && !failure.queue_full;
 }

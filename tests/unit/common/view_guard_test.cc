@@ -17,9 +17,9 @@ void BreakAnInvariant() { FILA_INVARIANT(false, "the reason"); }
 
 TEST(ViewGuard, ReturnsWhyAViewFailed) {
   EXPECT_EQ(GuardView([] {}), absl::OkStatus());
-  EXPECT_EQ(GuardView([] { throw std::length_error("too long"); }), absl::InternalError("too long"));
+  EXPECT_EQ(GuardView([] { throw std::length_error("too long"); }), absl::UnknownError("too long"));
   const absl::Status outer = GuardView([] {
-    EXPECT_TRUE(absl::IsInternal(GuardView(BreakAnInvariant)));
+    EXPECT_TRUE(absl::IsUnknown(GuardView(BreakAnInvariant)));
     BreakAnInvariant();
   });
   EXPECT_THAT(std::string(outer.message()), ::testing::ContainsRegex("the reason .*view_guard_test.cc:[0-9]+"));

@@ -17,8 +17,11 @@ std::vector<QueueStats> AllowedQueues::Next() {
   from_ = page.ok() ? page->next : std::string(page.status().GetPayload(kQueueAfterUnreadable).value_or(absl::Cord()));
   seen_ += page.ok() ? page->queues.size() : 1;
   has_more_ = !from_.empty() && seen_ < kSearchedQueuesMax;
-  left_out_ = left_out_ || !page.ok() || (!from_.empty() && !has_more_);
-  if (!page.ok()) return {};
+  left_out_ = left_out_ || (!from_.empty() && !has_more_);
+  if (!page.ok()) {
+    NoteFailure(page.status());
+    return {};
+  }
   if (index_ == 0) index_ = page->index;
   std::erase_if(page->queues, [this](const QueueStats& queue) { return permit_.Check(queue.queue).has_value(); });
   return std::move(page->queues);
@@ -37,8 +40,13 @@ storage::v1::TaskPage AllowedQueues::FindTask(const QueueStats& queue, const std
 
 storage::v1::TaskPage AllowedQueues::OrNothing(absl::StatusOr<storage::v1::TaskPage> page) {
   if (page.ok()) return *std::move(page);
-  left_out_ = left_out_ || !absl::IsNotFound(page.status());  // a queue that was just deleted has no tasks
+  if (!absl::IsNotFound(page.status())) NoteFailure(page.status());  // a queue that was just deleted has no tasks
   return {};
+}
+
+void AllowedQueues::NoteFailure(const absl::Status& failure) {
+  left_out_ = true;
+  if (!failure.GetPayload(kUnreadableQueue).has_value()) store_failure_->Update(failure);
 }
 
 }  // namespace fila::api

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "server/frontend/shared/access/permit.h"
 #include "server/frontend/shared/requests/backend.h"
 
@@ -16,7 +17,9 @@ namespace fila::api {
 // Not thread-safe.
 class AllowedQueues {
  public:
-  AllowedQueues(Backend* backend, Permit permit) : backend_(backend), permit_(std::move(permit)) {}
+  // `store_failure` gets the first failure that is not of a single queue, and outlives the reads.
+  AllowedQueues(Backend* backend, Permit permit, absl::Status* store_failure)
+      : backend_(backend), permit_(std::move(permit)), store_failure_(store_failure) {}
 
   bool has_more() const { return has_more_; }
   // The next queues by name, as from LocalReads::ListQueueCounts. Can be empty although there are more.
@@ -33,9 +36,11 @@ class AllowedQueues {
 
  private:
   storage::v1::TaskPage OrNothing(absl::StatusOr<storage::v1::TaskPage> page);
+  void NoteFailure(const absl::Status& failure);
 
   Backend* backend_;
   Permit permit_;
+  absl::Status* store_failure_;
   std::string from_;
   size_t seen_ = 0;
   bool has_more_ = true;

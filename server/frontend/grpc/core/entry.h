@@ -122,16 +122,17 @@ class EntryService final : public MethodTable {
   }
 
   // A read across queues. `Search` is made from the caller's AllowedQueues, the request, the plan and the response. Its
-  // `Step` runs on the thread for blocking reads, until it returns false.
+  // `Step` runs on the thread for blocking reads, until it returns false or the store fails.
   template <typename Search, typename Request, typename Plan, typename Response>
   void AcrossQueues(const char* method, Planner<Request, Plan> planner) {
     const auto start = [](const Arrival& arrival, const Request& request, Plan&& plan, Response* response) {
-      const auto search = std::make_shared<Search>(AllowedQueues(arrival.env->backend, arrival.permit), request,
-                                                   std::move(plan), response);
+      const auto failure = std::make_shared<absl::Status>();
+      const auto search = std::make_shared<Search>(AllowedQueues(arrival.env->backend, arrival.permit, failure.get()),
+                                                   request, std::move(plan), response);
       const auto more = std::make_shared<bool>(false);
-      const auto read = [search, more](std::string*) {
+      const auto read = [search, failure, more](std::string*) {
         *more = search->Step();
-        return grpc::Status::OK;
+        return failure->ok() ? grpc::Status::OK : ReadError(*failure, "");
       };
       return ReadCall::StartInPages(arrival, request.consistency(), read, [more] { return *more; });
     };

@@ -6,6 +6,26 @@
 #include "server/common/tasks/queue_of_enqueue.h"
 
 namespace fila::api {
+namespace {
+
+// `what` is the part that the node could not read.
+Error ReadFailed(const absl::Status& status, const std::string& what) {
+  const std::string problem = "This node could not read " + what;
+  // A view that breaks off (GuardView) may have met a bug, and then it fails on every node.
+  if (absl::IsUnknown(status)) {
+    return {.code = grpc::StatusCode::INTERNAL,
+            .reason = "READ_FAILED",
+            .message = problem + ". Its log says why. Ask another node."};
+  }
+  const char* const why = absl::IsDataLoss(status) ? ". Its store is damaged, and its log names the file."
+                                                   : ". Its store is not usable, and its log says why.";
+  return {.code = grpc::StatusCode::UNAVAILABLE,
+          .reason = "READ_FAILED",
+          .message = problem + why + " Ask another node.",
+          .retry_after = absl::Milliseconds(200)};
+}
+
+}  // namespace
 
 grpc::ServerUnaryReactor* ReadCall::Start(const Arrival& arrival, v1::ReadConsistency consistency, Read read,
                                           Reply reply) {
@@ -125,16 +145,9 @@ void ReadCall::End(const grpc::Status& status, uint64_t lamport) {
 
 grpc::Status ReadError(const absl::Status& status, const std::string& queue) {
   if (absl::IsNotFound(status)) return ToGrpcStatus(QueueNotFound(queue));
-  Error error{.code = grpc::StatusCode::INTERNAL, .reason = "READ_FAILED", .message = "This node could not read "};
-  if (const auto name = status.GetPayload(kUnreadableQueue)) {
-    error.message += "queue " + Quoted(std::string(*name));
-    error.metadata.emplace_back("queue", std::string(*name));
-  } else {
-    error.message += "its state";
-  }
-  error.message +=
-      absl::IsDataLoss(status) ? ". Its store is damaged, and its log names the file." : ". Its log says why.";
-  error.message += " Ask another node.";
+  const auto name = status.GetPayload(kUnreadableQueue);
+  Error error = ReadFailed(status, name ? "queue " + Quoted(std::string(*name)) : "its state");
+  if (name) error.metadata.emplace_back("queue", std::string(*name));
   if (const auto next = status.GetPayload(kQueueAfterUnreadable)) {
     error.metadata.emplace_back("next_page_token", std::string(*next));
   }
@@ -143,7 +156,7 @@ grpc::Status ReadError(const absl::Status& status, const std::string& queue) {
 
 grpc::Status ReadOrFail(const std::function<grpc::Status()>& read) {
   grpc::Status status;
-  return RunView("call", [&] { status = read(); }) ? status : ReadError(absl::InternalError(""), "");
+  return RunView("call", [&] { status = read(); }) ? status : ReadError(absl::UnknownError(""), "");
 }
 
 }  // namespace fila::api

@@ -85,7 +85,7 @@ class ReadCall final : public grpc::ServerUnaryReactor, public OutcomeSink {
   connections::Share share_;
 };
 
-// The error for a failed read: the queue does not exist, or the disk failed.
+// The error for a failed read: the queue does not exist, this node's store failed, or the view broke off.
 grpc::Status ReadError(const absl::Status& status, const std::string& queue);
 // Returns what `read` returns, or that error if it throws or breaks an invariant.
 grpc::Status ReadOrFail(const std::function<grpc::Status()>& read);

@@ -124,7 +124,9 @@ class FakeBackend : public Backend, public LocalReads {
     return response;
   }
   LocalReads& reads() override { return *this; }
+  absl::Status read_failure;  // of GetQueue, ListQueues and GetTask; set it while no call runs
   absl::StatusOr<QueueStatsPage> GetQueue(const std::string& queue) override {
+    if (!read_failure.ok()) return read_failure;
     std::lock_guard lock(mutex_);
     const auto found = queues_.find(queue);
     if (found == queues_.end()) return absl::NotFoundError(queue);
@@ -134,6 +136,7 @@ class FakeBackend : public Backend, public LocalReads {
     return ListQueues(from, queues_max);
   }
   absl::StatusOr<QueueStatsPage> ListQueues(const std::string& from, uint32_t queues_max) override {
+    if (!read_failure.ok()) return read_failure;
     std::lock_guard lock(mutex_);
     QueueStatsPage page{.queues = {}, .next = "", .index = 77};
     for (auto it = queues_.lower_bound(from); it != queues_.end(); ++it) {
@@ -149,6 +152,7 @@ class FakeBackend : public Backend, public LocalReads {
   std::function<void()> before_get_task;  // optional
   absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string& queue, const std::string& task_id) override {
     if (before_get_task) before_get_task();
+    if (!read_failure.ok()) return read_failure;
     std::lock_guard lock(mutex_);
     if (queues_.find(queue) == queues_.end()) return absl::NotFoundError(queue);
     storage::v1::TaskPage page = EmptyPage();
