@@ -7,6 +7,7 @@
 #include "client/cli/base/grpc_lifetime.h"
 #include "client/cli/base/output.h"
 #include "client/cpp/base/failure.h"
+#include "client/cpp/cluster/settings.h"
 #include "common/proto/proto_time.h"
 #include "common/text/text_file.h"
 
@@ -31,8 +32,13 @@ client::Options OptionsForNotes(Common common) {
   return OptionsOf(common);
 }
 
-absl::Status CheckMember(const Common& common, const std::string& address, const std::string& cluster_id) {
+absl::Status CheckAdvertised(const Common& common, const std::string& address) {
   if (absl::Status valid = client::CheckAddress(address); !valid.ok()) return valid;
+  return client::CheckTokenFor({address}, common.security);
+}
+
+absl::Status CheckMember(const Common& common, const std::string& address, const std::string& cluster_id) {
+  if (absl::Status usable = CheckAdvertised(common, address); !usable.ok()) return usable;
   client::Client direct({.servers = {address}, .timeout = common.timeout, .security = common.security});
   const auto status = direct.GetClusterStatus();
   if (!status.ok() || status->cluster_id() == cluster_id) return status.status();

@@ -92,6 +92,9 @@ client::Options OptionsOf(const Common& common);
 // For calls that only serve a note. They must not make a command wait twice as long for a cluster that is down.
 client::Options OptionsForNotes(Common common);
 
+// Fails if `fila` must not call an address that the cluster advertises: it is malformed, or the token can't go there.
+absl::Status CheckAdvertised(const Common& common, const std::string& address);
+
 // Asks the node at an address that the cluster advertises. Fails if it does not answer, or belongs to another cluster.
 absl::Status CheckMember(const Common& common, const std::string& address, const std::string& cluster_id);
 

@@ -67,7 +67,7 @@ std::vector<std::string> AddressesToAsk(const Common& common, const v1::GetClust
   std::vector<std::string> addresses;
   for (const v1::Member& member : AllNodes(cluster)) {
     if (member.membership() == v1::MEMBERSHIP_ABSENT) continue;
-    const bool usable = common.via == client::Via::kLeader && client::CheckAddress(member.address()).ok();
+    const bool usable = common.via == client::Via::kLeader && CheckAdvertised(common, member.address()).ok();
     if (usable) addresses.push_back(member.address());
   }
   for (const std::string& server : common.servers) {
@@ -91,6 +91,26 @@ std::vector<uint32_t> NewestVoters(const v1::GetClusterStatusResponse& cluster, 
 std::string AdviceForFewVoters(const StopQuestion& question) {
   if (question.members.size() == 1) return ". It is the only voter, so calls must wait while it is down";
   return absl::StrCat(". Add a third voter, or first run `fila cluster remove-member ", question.node, "`");
+}
+
+// Why the first voter without a report could not be asked at its own address; empty if nothing forbade that.
+std::string WhyNotAsked(const Common& common, const v1::GetClusterStatusResponse& cluster,
+                        const StopQuestion& question) {
+  if (common.via != client::Via::kLeader) return "";
+  for (const uint32_t id : question.members) {
+    const std::string& address = NodeIn(cluster, id).address();
+    if (id == question.node || question.reports.contains(id) || address.empty()) continue;
+    const absl::Status usable = CheckAdvertised(common, address);
+    if (!usable.ok()) return absl::StrCat(". Node ", id, " was not asked: ", usable.message());
+  }
+  return "";
+}
+
+// Whether the addresses can lead to a majority without the node. Each one that gave no report may yet lead to a voter.
+bool MayHearMajority(const std::vector<std::string>& addresses, const StopQuestion& question) {
+  const auto has_reported = [&](uint32_t id) { return id != question.node && question.reports.contains(id); };
+  const auto heard = static_cast<size_t>(std::ranges::count_if(question.members, has_reported));
+  return heard + addresses.size() - question.reports.size() >= MajorityOf(question);
 }
 
 // A yes takes a second look. That shows whether the nodes have caught up with what was committed at the first. It also
@@ -150,10 +170,12 @@ int RunCanStop(const Common& common, const CanStopSettings& settings, Console& c
                        absl::NotFoundError(absl::StrCat("the cluster has no node ", settings.node)));
     }
     StopVerdict verdict = LookTwice(common, *cluster, question);
-    const bool hopeless = question.members.size() - 1 < MajorityOf(question);
-    if (!verdict.can_stop) verdict.reason += client::WarningsAboutPeers(*cluster);
-    if (hopeless && !verdict.can_stop) verdict.reason += AdviceForFewVoters(question);
-    if (verdict.can_stop || hopeless || time_is_up()) return PrintVerdict(common, question, verdict, console);
+    if (verdict.can_stop) return PrintVerdict(common, question, verdict, console);
+    const bool few_voters = question.members.size() - 1 < MajorityOf(question);
+    const std::string not_asked = WhyNotAsked(common, *cluster, question);
+    verdict.reason += client::WarningsAboutPeers(*cluster) + (few_voters ? AdviceForFewVoters(question) : not_asked);
+    const bool out_of_reach = !not_asked.empty() && !MayHearMajority(AddressesToAsk(common, *cluster), question);
+    if (few_voters || out_of_reach || time_is_up()) return PrintVerdict(common, question, verdict, console);
     if (!std::exchange(said_why, true)) common.on_wait(verdict.reason);
   }
 }

@@ -174,7 +174,7 @@ std::optional<v1::GetClusterStatusResponse> OwnViewOf(const Common& common, cons
                                                       uint32_t id) {
   if (id == cluster.node_id()) return cluster;
   const std::string& address = NodeIn(cluster, id).address();
-  if (common.via != client::Via::kLeader || !client::CheckAddress(address).ok()) return std::nullopt;
+  if (common.via != client::Via::kLeader || !CheckAdvertised(common, address).ok()) return std::nullopt;
   auto own = StatusAt(common, address);
   if (!own.ok() || own->cluster_id() != cluster.cluster_id() || own->node_id() != id) return std::nullopt;
   return *std::move(own);

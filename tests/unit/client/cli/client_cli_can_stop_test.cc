@@ -1,6 +1,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
+#include <fstream>
+
+#include "absl/strings/str_replace.h"
 #include "client/cli/cluster/stop_verdict.h"
 #include "tests/unit/client/cli/client_cli_fixture.h"
 
@@ -184,6 +188,52 @@ TEST_F(CanStopCommand, IgnoresANodeOfAnotherCluster) {
   const Ran ran = Check();
   EXPECT_EQ(ran.code, kExitFailed);
   EXPECT_THAT(ran.err, ::testing::HasSubstr("node 3: does not answer"));
+}
+
+// With a token and no TLS. The nodes advertise addresses that lead to them, but don't count as loopback.
+class CanStopThroughTunnels : public CanStopCommand {
+ protected:
+  CanStopThroughTunnels() {
+    std::ofstream(token_file_) << "secret";
+    const auto look = cluster_.Look();
+    for (auto& [id, address] : cluster_.addresses) absl::StrReplaceAll({{"127.0.0.1", "0.0.0.0"}}, &address);
+  }
+  ~CanStopThroughTunnels() override { std::filesystem::remove(token_file_); }
+
+  // Node 1 has a tunnel too. `err` includes what the library writes.
+  Ran CheckThrough(const std::vector<const FakeNode*>& tunnels) {
+    std::vector<std::string> words = {"cluster", "can-stop", "--node",       "1",
+                                      "--wait",  "2s",       "--token-file", token_file_};
+    for (const FakeNode* node : tunnels) words.insert(words.end(), {"--server", node->address()});
+    ::testing::internal::CaptureStderr();
+    Ran ran = Fila(words);
+    ran.err += ::testing::internal::GetCapturedStderr();
+    return ran;
+  }
+
+  const std::string token_file_ = absl::StrCat(TempDir(), "fila_can_stop_token_", getpid());
+};
+
+TEST_F(CanStopThroughTunnels, FailsAtOnceWithTheCureIfTheyAreTooFew) {
+  using ::testing::AllOf, ::testing::ElementsAre, ::testing::HasSubstr;
+  const auto cure = AllOf(HasSubstr("must not stop"), HasSubstr("FILA_CLIENT_ALLOW_INSECURE_TOKEN=true"));
+  const Ran ran = CheckThrough({});
+  EXPECT_EQ(ran.code, kExitFailed);
+  EXPECT_THAT(Lines(ran.err), ElementsAre(AllOf(cure, HasSubstr("Node 2 was not asked"))));
+  EXPECT_THAT(Lines(CheckThrough({&second_}).err), ElementsAre(AllOf(cure, HasSubstr("Node 3 was not asked"))));
+}
+
+TEST_F(CanStopThroughTunnels, SucceedsQuietlyIfEachNodeHasOne) {
+  const Ran ran = CheckThrough({&second_, &third_});
+  EXPECT_EQ(ran.code, kExitDone);
+  EXPECT_EQ(ran.err, "");
+}
+
+TEST_F(CanStopThroughTunnels, WaitsForANodeBehindOne) {
+  third_.Kill();
+  const Ran ran = CheckThrough({&second_, &third_});
+  EXPECT_EQ(ran.code, kExitFailed);
+  EXPECT_THAT(ran.err, ::testing::HasSubstr("waiting"));
 }
 
 }  // namespace
