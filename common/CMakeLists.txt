@@ -2,6 +2,7 @@ fila_layer(NAME fila_common
   SOURCES
     base/invariant.cc base/uuid.cc base/version.cc base/view_guard.cc
     cluster/fitness.cc cluster/ids.cc cluster/lineage.cc
+    net/ip_address.cc
     text/escape.cc text/host_port.cc text/names.cc text/number.cc text/path_setting.cc text/quoted.cc
     text/rate_text.cc text/text_file.cc text/trace_context.cc text/values.cc
     time/local_zone.cc time/time_text.cc

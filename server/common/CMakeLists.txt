@@ -1,5 +1,5 @@
 # What several layers of the server share. It is also built without the programs, because releases installed its headers.
-fila_layer(NAME fila_server_common SOURCES consensus/configuration.cc net/ip_address.cc net/listen.cc LINK fila_common)
+fila_layer(NAME fila_server_common SOURCES consensus/configuration.cc net/listen.cc LINK fila_common)
 if(FILA_PROGRAMS)
   # These need ISA-L. As objects of their own, they stay out of programs that use only the client library.
   set(WITH_ISAL consensus/crc32c.cc consensus/log_entry.cc)

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/net/ip_address.h"
 #include "common/text/quoted.h"
 #include "server/common/log.h"
-#include "server/common/net/ip_address.h"
 
 namespace fila::security {
 

@@ -10,7 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "common/cluster/ids.h"
-#include "server/common/net/ip_address.h"
+#include "common/net/ip_address.h"
 
 namespace fila {
 

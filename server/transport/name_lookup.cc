@@ -16,8 +16,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "common/net/ip_address.h"
 #include "common/text/host_port.h"
-#include "server/common/net/ip_address.h"
 
 namespace fila::transport {
 namespace {

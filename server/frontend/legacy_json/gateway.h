@@ -16,7 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "common/cluster/ids.h"
-#include "server/common/net/ip_address.h"
+#include "common/net/ip_address.h"
 #include "server/frontend/shared/requests/backend.h"
 #include "server/frontend/shared/requests/limits.h"
 #include "server/security/access.h"

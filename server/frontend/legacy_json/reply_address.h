@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "server/common/net/ip_address.h"
+#include "common/net/ip_address.h"
 
 namespace fila::gateway {
 

@@ -21,7 +21,7 @@
 
 #include "absl/time/time.h"
 #include "common/cluster/ids.h"
-#include "server/common/net/ip_address.h"
+#include "common/net/ip_address.h"
 #include "server/common/tasks/call.h"
 #include "server/frontend/legacy_json/legacy_call.h"
 #include "server/frontend/legacy_json/legacy_message.h"

@@ -1,8 +1,8 @@
 #include "server/frontend/grpc/core/entry.h"
 
 #include "absl/strings/str_replace.h"
+#include "common/net/ip_address.h"
 #include "grpc/grpc_security_constants.h"
-#include "server/common/net/ip_address.h"
 #include "server/frontend/shared/requests/bounds.h"
 #include "server/security/credentials.h"
 #include "server/security/refusal_log.h"

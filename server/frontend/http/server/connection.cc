@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "common/net/ip_address.h"
 #include "common/text/quoted.h"
-#include "server/common/net/ip_address.h"
 #include "server/frontend/http/server/head.h"
 #include "server/frontend/http/server/host_names.h"
 #include "server/frontend/http/server/http_server.h"

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "server/common/net/ip_address.h"
+#include "common/net/ip_address.h"
 
 namespace fila::http {
 namespace {

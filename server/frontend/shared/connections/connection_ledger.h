@@ -22,7 +22,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/time/time.h"
-#include "server/common/net/ip_address.h"
+#include "common/net/ip_address.h"
 #include "server/frontend/shared/connections/leaky_bucket.h"
 
 namespace fila::connections {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "server/common/net/ip_address.h"
+#include "common/net/ip_address.h"
 
 namespace fila::connections {
 

@@ -1,4 +1,4 @@
-#include "server/common/net/ip_address.h"
+#include "common/net/ip_address.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

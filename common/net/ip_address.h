@@ -1,6 +1,6 @@
 // Numeric IP addresses and ranges. Plain values. Does not resolve names.
-#ifndef FILA_SERVER_COMMON_NET_IP_ADDRESS_H_
-#define FILA_SERVER_COMMON_NET_IP_ADDRESS_H_
+#ifndef FILA_COMMON_NET_IP_ADDRESS_H_
+#define FILA_COMMON_NET_IP_ADDRESS_H_
 
 #include <array>
 #include <compare>
@@ -72,4 +72,4 @@ absl::StatusOr<std::vector<IpRange>> ParseIpRanges(absl::string_view text);
 
 }  // namespace fila
 
-#endif  // FILA_SERVER_COMMON_NET_IP_ADDRESS_H_
+#endif  // FILA_COMMON_NET_IP_ADDRESS_H_
