@@ -67,6 +67,11 @@ std::string IpAddress::ToString() const {
   return text;
 }
 
+bool IsLoopbackHost(std::string_view host) {
+  const std::optional<IpAddress> address = IpAddress::Parse(host);
+  return address.has_value() ? address->is_loopback() : host == "localhost";
+}
+
 absl::StatusOr<IpRange> IpRange::Parse(absl::string_view text) {
   const size_t slash = text.find('/');
   const absl::string_view host = text.substr(0, slash);

@@ -49,6 +49,10 @@ class IpAddress {
   std::array<uint8_t, 16> bytes_ = {};  // an IPv6 address, or an IPv4-mapped one
 };
 
+// Whether `host` is a loopback address, or "localhost" in lower case. Any other name can resolve to any address, and to
+// another one each time, so none is looked up.
+bool IsLoopbackHost(std::string_view host);
+
 // A range of addresses that begin with the same bits.
 class IpRange {
  public:

@@ -37,12 +37,6 @@ absl::Status CheckPortsDiffer(const NodeConfig& config) {
   return absl::OkStatus();
 }
 
-// Other names than localhost can resolve to any address.
-bool OnLoopback(const NodeConfig& config) {
-  const std::optional<IpAddress> address = IpAddress::Parse(config.host);
-  return address.has_value() ? address->is_loopback() : config.host == "localhost";
-}
-
 absl::Status Missing(absl::string_view given, absl::string_view missing, absl::string_view why) {
   return absl::InvalidArgumentError(absl::StrCat("--", given, " needs --", missing, ": ", why));
 }
@@ -89,7 +83,7 @@ absl::Status CheckPeersKnown(const NodeConfig& config) {
 absl::Status CheckBind(const NodeConfig& config) {
   const bool has_tls = !config.tls_cert.empty();
   const bool knows_callers = !config.auth_file.empty() || config.tls_client_auth == "require";
-  if (OnLoopback(config) || config.allow_insecure_bind || (has_tls && knows_callers)) return absl::OkStatus();
+  if (IsLoopbackHost(config.host) || config.allow_insecure_bind || (has_tls && knows_callers)) return absl::OkStatus();
   const char* const lack =
       has_tls         ? "TLS alone lets anyone use this node: set --auth_file for tokens, or --tls_client_auth require"
       : knows_callers ? "without TLS, they can read the callers' tokens: set --tls_cert and --tls_key"
@@ -102,7 +96,7 @@ absl::Status CheckBind(const NodeConfig& config) {
 
 // JSON clients can't use TLS.
 absl::Status CompleteJsonPort(NodeConfig* config) {
-  const bool plain_text_is_fine = OnLoopback(*config) || config->allow_insecure_bind;
+  const bool plain_text_is_fine = IsLoopbackHost(config->host) || config->allow_insecure_bind;
   if (!config->json_port.has_value() && !plain_text_is_fine) config->json_port = 0;
   if (!config->json_port.has_value()) {
     return DefaultPort("json_port", kJsonPortBase, config->id, &config->json_port.emplace());
@@ -225,7 +219,7 @@ std::string WhyNoPeer(const NodeConfig& config, const std::string& host) {
                         ". Set its --advertise, and restart it");
   }
   const std::optional<IpAddress> other = IpAddress::Parse(host);
-  if (!OnLoopback(config) || !other.has_value() || other->is_loopback()) return "";
+  if (!IsLoopbackHost(config.host) || !other.has_value() || other->is_loopback()) return "";
   return absl::StrCat(node, " only listens on ", config.host, ". Set its --host, and restart it");
 }
 

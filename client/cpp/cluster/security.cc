@@ -1,8 +1,6 @@
 #include "fila/security.h"
 
-#include <arpa/inet.h>
 #include <grpcpp/client_context.h>
-#include <netinet/in.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
@@ -12,8 +10,8 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/net/ip_address.h"
 #include "common/text/escape.h"
 #include "common/text/host_port.h"
 #include "common/text/text_file.h"
@@ -82,15 +80,9 @@ absl::StatusOr<bool> AllowsInsecureToken() {
   return absl::InvalidArgumentError(absl::StrCat(kAllowInsecureToken, " must be true, 1, false or 0"));
 }
 
-// Looks up no name, because the answer could differ when the client connects.
-bool IsLoopback(absl::string_view address) {
+bool IsLoopbackServer(absl::string_view address) {
   const absl::StatusOr<HostPort> parts = ParseHostPort(address);
-  if (!parts.ok()) return false;
-  if (absl::EqualsIgnoreCase(parts->host, "localhost")) return true;
-  const std::string host = absl::StrContains(parts->host, ':') ? parts->host : "::ffff:" + parts->host;
-  in6_addr ip{};
-  if (inet_pton(AF_INET6, host.c_str(), &ip) != 1) return false;
-  return IN6_IS_ADDR_LOOPBACK(&ip) || (IN6_IS_ADDR_V4MAPPED(&ip) && ip.s6_addr[12] == IN_LOOPBACKNET);
+  return parts.ok() && IsLoopbackHost(absl::AsciiStrToLower(parts->host));
 }
 
 }  // namespace
@@ -110,7 +102,7 @@ absl::StatusOr<std::shared_ptr<const Security>> Security::Open(const SecurityFil
 
 absl::Status Security::CheckServer(std::string_view address) const {
   const absl::string_view text(address.data(), address.size());
-  if (!loopback_only_ || IsLoopback(text)) return absl::OkStatus();
+  if (!loopback_only_ || IsLoopbackServer(text)) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat("the token would go to ", EscapeLine(address),
                                                  " in plain text; use TLS (FILA_CLIENT_TLS_CA), or set ",
                                                  kAllowInsecureToken, "=true if the network is already encrypted"));

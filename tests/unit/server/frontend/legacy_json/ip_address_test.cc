@@ -53,6 +53,15 @@ TEST(IpAddress, KnowsWhichAddressesAreLoopbackOrOneHost) {
   }
 }
 
+TEST(IpAddress, LocalhostIsTheOnlyNameForLoopback) {
+  for (const char* host : {"localhost", "127.9.8.7", "::1", "::ffff:127.0.0.1", "::FFFF:7F00:1"}) {
+    EXPECT_TRUE(IsLoopbackHost(host)) << host;
+  }
+  for (const char* host : {"", "LocalHost", "localhost.", "a.localhost", "127.1", "[::1]", "::1%lo", "0.0.0.0", "::"}) {
+    EXPECT_FALSE(IsLoopbackHost(host)) << host;
+  }
+}
+
 TEST(IpRange, ContainsAddressesWithItsPrefix) {
   const IpRange range = *IpRange::Parse("10.16.0.0/12");
   EXPECT_TRUE(range.Contains(Ip("10.16.0.0")));
