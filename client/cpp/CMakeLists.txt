@@ -3,7 +3,7 @@ fila_layer(NAME fila_client
     client.cc worker.cc
     base/failure.cc base/loop.cc base/process.cc base/runtime.cc base/warning_log.cc
     cluster/ask_servers.cc cluster/cluster.cc cluster/cluster_contact.cc cluster/cluster_members.cc cluster/core.cc
-    cluster/credence.cc cluster/event_reader.cc cluster/node.cc cluster/own_channel.cc cluster/security.cc
+    cluster/event_reader.cc cluster/node.cc cluster/node_ranking.cc cluster/own_channel.cc cluster/security.cc
     cluster/settings.cc cluster/snapshot.cc cluster/status_question.cc cluster/survey.cc
     produce/batch_pipeline.cc produce/enqueue_backlog.cc produce/enqueue_many.cc produce/enqueue_pipeline.cc
     produce/enqueue_stream_call.cc produce/outstanding.cc produce/wait_task.cc

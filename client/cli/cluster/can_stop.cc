@@ -14,7 +14,7 @@
 #include "client/cli/cluster/sides.h"
 #include "client/cli/cluster/stop_verdict.h"
 #include "client/cpp/base/loop.h"
-#include "client/cpp/cluster/credence.h"
+#include "client/cpp/cluster/node_ranking.h"
 #include "client/cpp/cluster/survey.h"
 #include "common/cluster/ids.h"
 #include "nlohmann/json.hpp"

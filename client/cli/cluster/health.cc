@@ -6,7 +6,7 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cpp/cluster/ask_servers.h"
-#include "client/cpp/cluster/credence.h"
+#include "client/cpp/cluster/node_ranking.h"
 #include "client/cpp/cluster/patience.h"
 #include "nlohmann/json.hpp"
 

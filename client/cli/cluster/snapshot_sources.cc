@@ -6,7 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "client/cli/cluster/sides.h"
 #include "client/cpp/cluster/ask_servers.h"
-#include "client/cpp/cluster/credence.h"
+#include "client/cpp/cluster/node_ranking.h"
 
 namespace fila::cli {
 namespace {

@@ -12,7 +12,7 @@
 #include "absl/time/clock.h"
 #include "client/cpp/cluster/calls.h"
 #include "client/cpp/cluster/core.h"
-#include "client/cpp/cluster/credence.h"
+#include "client/cpp/cluster/node_ranking.h"
 #include "client/cpp/cluster/settings.h"
 #include "client/cpp/cluster/unary_call.h"
 #include "common/cluster/ids.h"

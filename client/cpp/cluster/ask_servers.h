@@ -18,7 +18,7 @@ struct ServerStatus {
   v1::GetClusterStatusResponse status;
 };
 
-// Of the answers that no other one outranks (credence.h), the best informed one. Blocks.
+// Of the answers that no other one outranks (node_ranking.h), the best informed one. Blocks.
 absl::StatusOr<ServerStatus> AskMostCredible(Core& core);
 absl::StatusOr<ServerStatus> AskMostCredible(Options options);
 

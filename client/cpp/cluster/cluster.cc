@@ -7,7 +7,7 @@
 #include "client/cpp/base/failure.h"
 #include "client/cpp/base/process.h"
 #include "client/cpp/base/runtime.h"
-#include "client/cpp/cluster/credence.h"
+#include "client/cpp/cluster/node_ranking.h"
 
 namespace fila::client {
 namespace {

@@ -13,8 +13,8 @@
 //
 // Only the given servers decide which cluster is meant. A discovered address can be chosen only while its current
 // connection has reported that cluster's id. A server that may be a wiped founder is followed only if no voter answers.
-// If the given servers disagree, credence.h says which one to believe. An answer that another one could overrule waits
-// briefly for the rest, and a later one still corrects the choice.
+// If the given servers disagree, node_ranking.h says which one to believe. An answer that another one could overrule
+// waits briefly for the rest, and a later one still corrects the choice.
 //
 // A question that stays unanswered is not cancelled: the network may be slow. Instead, a scout asks again on a new
 // connection, which also looks the name up again. If only the scout is answered, its connection takes over.

@@ -5,7 +5,7 @@
 
 #include "client/cpp/base/runtime.h"
 #include "client/cpp/cluster/cluster.h"
-#include "client/cpp/cluster/credence.h"
+#include "client/cpp/cluster/node_ranking.h"
 #include "client/cpp/cluster/settings.h"
 
 namespace fila::client {

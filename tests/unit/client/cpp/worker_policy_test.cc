@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_split.h"
 #include "client/cpp/base/failure.h"
-#include "client/cpp/cluster/credence.h"
+#include "client/cpp/cluster/node_ranking.h"
 #include "client/cpp/work/policy.h"
 #include "client/cpp/work/short_reserve.h"
 #include "fila/worker.h"

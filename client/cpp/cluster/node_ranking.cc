@@ -1,4 +1,4 @@
-#include "client/cpp/cluster/credence.h"
+#include "client/cpp/cluster/node_ranking.h"
 
 #include <algorithm>
 #include <tuple>

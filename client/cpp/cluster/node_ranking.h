@@ -1,7 +1,7 @@
 // Decides which node to believe when the given addresses disagree. Pure.
 // The rules are in docs/internals/client-failover.md.
-#ifndef FILA_CLIENT_CPP_CLUSTER_CREDENCE_H_
-#define FILA_CLIENT_CPP_CLUSTER_CREDENCE_H_
+#ifndef FILA_CLIENT_CPP_CLUSTER_NODE_RANKING_H_
+#define FILA_CLIENT_CPP_CLUSTER_NODE_RANKING_H_
 
 #include "absl/time/time.h"
 #include "fila/v1/cluster.pb.h"
@@ -28,4 +28,4 @@ bool Overrules(const v1::GetClusterStatusResponse& one, const v1::GetClusterStat
 
 }  // namespace fila::client
 
-#endif  // FILA_CLIENT_CPP_CLUSTER_CREDENCE_H_
+#endif  // FILA_CLIENT_CPP_CLUSTER_NODE_RANKING_H_
