@@ -103,9 +103,8 @@ absl::StatusOr<Caller> Access::Authenticate(const Proof& proof) const {
   return caller;
 }
 
-bool Access::AdmitsWithoutToken(const Proof& proof) const {
-  const bool token_decides = !options_.auth_file.empty() && !proof.authorization.empty();
-  return !token_decides && Authenticate(proof).ok();
+bool Access::TokenDecides(const Proof& proof) const {
+  return !options_.auth_file.empty() && !proof.authorization.empty();
 }
 
 absl::Status Access::CheckConnection(const CertificateText& certificate) const {

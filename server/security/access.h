@@ -66,9 +66,9 @@ class Access {
   // missing or unknown. The message is for the caller and reveals nothing new to it.
   absl::StatusOr<Caller> Authenticate(const Proof& proof) const;
 
-  // Whether the call would be admitted, and not for its token. A page of another site could make such a call from its
-  // visitor's browser, which adds the certificate by itself.
-  bool AdmitsWithoutToken(const Proof& proof) const;
+  // Whether Authenticate admits the call only for a valid token. If not, a page of another site could have made it from
+  // its visitor's browser, which adds the certificate by itself. Cheap, and does not look at the certificate.
+  bool TokenDecides(const Proof& proof) const;
 
   // For calls that everybody can make who can connect: checks only the certificate, if one is required.
   absl::Status CheckConnection(const CertificateText& certificate) const;

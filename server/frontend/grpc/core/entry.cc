@@ -58,11 +58,14 @@ bool MayBeFromPage(const grpc::CallbackServerContext& context) {
 
 absl::StatusOr<security::Caller> Identify(const grpc::CallbackServerContext& context, const security::Access* access) {
   const security::Proof proof = access == nullptr ? security::Proof() : ProofOf(context);
-  if (MayBeFromPage(context) && (access == nullptr || access->AdmitsWithoutToken(proof))) {
+  absl::StatusOr<security::Caller> caller =
+      access == nullptr ? security::Caller::Anyone() : access->Authenticate(proof);
+  const bool by_token = access != nullptr && access->TokenDecides(proof);
+  if (caller.ok() && !by_token && MayBeFromPage(context)) {
     return absl::UnauthenticatedError(
         "a call with the metadata \"origin\" may come from a web page, so it needs a token of the auth file");
   }
-  return access == nullptr ? security::Caller::Anyone() : access->Authenticate(proof);
+  return caller;
 }
 
 Refusal FindCaller(const grpc::CallbackServerContext& context, const security::Access* access,

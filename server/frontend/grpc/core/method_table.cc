@@ -101,7 +101,7 @@ class HandlerInTurns final : public MethodHandler {
     void* data = nullptr;
     void* request = handler->Deserialize(call.call->call(), bytes, &status, &data);
     std::function<void()> end = call.call_requester;
-    if (turn != nullptr) end = [turn = std::move(turn), end] { end(); };
+    if (turn != nullptr) end = [turn = std::move(turn), end = std::move(end)] { end(); };
     return {call.call, call.server_context, request, status, data, std::move(end)};
   }
 

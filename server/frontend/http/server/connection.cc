@@ -203,8 +203,9 @@ bool Connection::MayBeRebound(const std::string& host) {
   if (IsOwnHost(host, env_->own_hosts) || request_.path == "/healthz" || request_.path == "/readyz") return false;
   if (tls_stream_ && CertificateHas(tls_stream_->tls(), HostName(host))) return false;
   if (env_->access == nullptr) return true;
+  if (env_->access->TokenDecides(ProofOf(request_))) return false;
   request_.certificate = Certificate();
-  return env_->access->AdmitsWithoutToken(ProofOf(request_));
+  return env_->access->Authenticate(ProofOf(request_)).ok();
 }
 
 // Any page in the user's browser could otherwise send requests to a node on the user's machine or network.
