@@ -105,12 +105,12 @@ EntryService::Door EntryService::LaterDoorOf(const char* method, Deadline deadli
   return {env_, RuleOf(name() + "." + method), deadline};
 }
 
-grpc::ServerUnaryReactor* EntryService::RefuseLarge(const Door& door, Context* context, size_t bytes,
+grpc::ServerUnaryReactor* EntryService::RefuseLarge(const Door& door, Context* context, size_t counted_bytes,
                                                     const std::optional<connections::Unparsed>& problem) {
   Arrival arrival;
   Refusal refusal = Arrive(door, context, &arrival);
-  // Callers retry after an overload, so report that only if nothing is wrong with the request.
-  if (!refusal) refusal = problem ? BadRequest(*problem) : CheckRequestBytes(bytes, door.env->settings);
+  // Callers retry after an overload, so report that only if the request may be valid.
+  if (!refusal) refusal = problem ? BadRequest(*problem) : CheckRequestBytes(counted_bytes, door.env->settings);
   return Refuse(arrival, refusal.value_or(FromCallEnd(CallEnd::kOverloaded)));
 }
 

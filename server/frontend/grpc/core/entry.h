@@ -176,8 +176,9 @@ class EntryService final : public MethodTable {
   Door DoorOf(const char* method, Deadline deadline) const;
   // For the other handlers.
   Door LaterDoorOf(const char* method, Deadline deadline) const;
-  // Answers the large enqueues that find no room; see large_enqueues.h.
-  static grpc::ServerUnaryReactor* RefuseLarge(const Door& door, Context* context, size_t bytes,
+  // Answers the large enqueues that find no room; see large_enqueues.h. Their requests are not parsed, so
+  // `counted_bytes` are those that the method's planner is sure to count towards max_request_bytes.
+  static grpc::ServerUnaryReactor* RefuseLarge(const Door& door, Context* context, size_t counted_bytes,
                                                const std::optional<connections::Unparsed>& problem);
   // Reads the call's metadata. Refuses unknown callers, and calls whose deadline is too near.
   static Refusal Arrive(const Door& door, Context* context, Arrival* arrival);
@@ -198,7 +199,9 @@ class EntryService final : public MethodTable {
     };
     if constexpr (std::is_same_v<Plan, EnqueuePlan> || requires(Request request) { request.follow_ups(); }) {
       const auto refuse = [door](Context* context, const Dropped<Request>* request, grpc::ByteBuffer*) {
-        return RefuseLarge(door, context, request->bytes, request->problem);
+        // Only Enqueue counts every byte. In a batch or a completion, an oversized payload or result does not count.
+        const size_t counted_bytes = std::is_same_v<Request, v1::EnqueueRequest> ? request->bytes : 0;
+        return RefuseLarge(door, context, counted_bytes, request->problem);
       };
       AddUnaryInTurns<Request, Response>(method, enter, &env_->large_enqueues, refuse);
     } else {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "fila/v1/queue.grpc.pb.h"
 #include "fila/v1/schedule.grpc.pb.h"
 #include "server/frontend/grpc/core/entry.h"
 #include "server/frontend/http/api/page_entry.h"
@@ -209,6 +210,48 @@ TEST_F(ApiEntry, APageRunsOnlyIfItsRowAdmitsTheCaller) {
   EXPECT_EQ(careless_runs, 0);
   EXPECT_EQ(Get("/metrics", "root", access_.get()), 200);
   EXPECT_EQ(Get("/healthz", "stranger", access_.get()), 200);
+}
+
+class ApiEntryWithoutRoom : public ApiEntry {
+ protected:
+  using Queues = v1::QueueService::Stub;
+
+  ApiEntryWithoutRoom() {
+    env_.settings.max_payload_bytes = kLargeEnqueueBytes;
+    env_.settings.max_request_bytes = 2 * kLargeEnqueueBytes;
+    env_.large_enqueues.Stop();
+    AddQueueMethods(&queues_);
+    server_ = grpc::ServerBuilder().RegisterService(&queues_).BuildAndStart();
+  }
+  void TearDown() override { std::exchange(server_, nullptr)->Shutdown(); }
+
+  template <typename Request, typename Response>
+  std::string ReasonFor(grpc::Status (Queues::*method)(grpc::ClientContext*, const Request&, Response*),
+                        const Request& request) {
+    grpc::ClientContext context;
+    context.AddMetadata("authorization", "Bearer root");
+    Response response;
+    return ReasonOf((*v1::QueueService::NewStub(server_->InProcessChannel({})).*method)(&context, request, &response));
+  }
+
+  const std::string oversized_ = std::string(3 * kLargeEnqueueBytes, 'x');
+  EntryService queues_{&env_, "fila.v1.QueueService"};
+};
+
+TEST_F(ApiEntryWithoutRoom, ARequestThatCouldBeAcceptedIsToldToRetry) {
+  v1::EnqueueBatchRequest batch;
+  batch.add_tasks()->set_payload("small");
+  batch.add_tasks()->set_payload(oversized_);
+  EXPECT_EQ(ReasonFor(&Queues::EnqueueBatch, batch), "OVERLOADED");
+  v1::CompleteAndEnqueueRequest completion;
+  completion.mutable_lease()->set_result(oversized_);
+  EXPECT_EQ(ReasonFor(&Queues::CompleteAndEnqueue, completion), "OVERLOADED");
+}
+
+TEST_F(ApiEntryWithoutRoom, ASingleEnqueueAboveTheLimitIsStillTooLarge) {
+  v1::EnqueueRequest request;
+  request.mutable_task()->set_payload(oversized_);
+  EXPECT_EQ(ReasonFor(&Queues::Enqueue, request), "REQUEST_TOO_LARGE");
 }
 
 }  // namespace
