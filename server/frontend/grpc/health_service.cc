@@ -142,26 +142,26 @@ grpc::ServerWriteReactor<HealthService::Response>* HealthService::Watch(Context*
   auto* watcher =
       new Watcher(this, SubjectOf(request->message.service()), security::CertificateOf(*context->auth_context()));
   std::lock_guard lock(mutex_);
-  if (const Refusal refusal = CheckConnection(watcher->certificate())) {
+  if (const Refusal refusal = CheckWatch(*watcher, *request)) {
     watcher->End(ToGrpcStatus(*refusal));
-    return watcher;
-  }
-  if (request->problem) {
-    watcher->End(ToGrpcStatus(BadRequest(*request->problem)));
-    return watcher;
-  }
-  if (request->message.ByteSizeLong() > kStrangersRequestBytesMax) {
-    watcher->End(ToGrpcStatus(BadField("service", "SERVICE_TOO_LONG", "is too long")));
-    return watcher;
-  }
-  if (watchers_.size() >= kHealthWatchersMax) {
-    watcher->End(ToGrpcStatus(Overloaded("Too many clients watch this node's health. Close some, or call Check.")));
     return watcher;
   }
   watchers_.insert(watcher);
   watcher->SetStatus(StatusOf(watcher->subject()));
   if (stopping_) watcher->End(ToGrpcStatus(FromCallEnd(CallEnd::kStopping)));
   return watcher;
+}
+
+Refusal HealthService::CheckWatch(const Watcher& watcher, const Received<Request>& request) const {
+  if (Refusal refusal = CheckConnection(watcher.certificate())) return refusal;
+  if (request.problem) return BadRequest(*request.problem);
+  if (request.message.ByteSizeLong() > kStrangersRequestBytesMax) {
+    return BadField("service", "SERVICE_TOO_LONG", "is too long");
+  }
+  if (watchers_.size() >= kHealthWatchersMax) {
+    return Overloaded("Too many clients watch this node's health. Close some, or call Check.");
+  }
+  return std::nullopt;
 }
 
 void HealthService::Refresh() {

@@ -38,6 +38,8 @@ class HealthService final : public MethodTable {
 
   grpc::ServerUnaryReactor* Check(Context* context, const Received<Request>* request, Response* response);
   grpc::ServerWriteReactor<Response>* Watch(Context* context, const Received<Request>* request);
+  // The caller holds the mutex.
+  Refusal CheckWatch(const Watcher& watcher, const Received<Request>& request) const;
 
   // What a request asks about.
   enum class Subject { kNode, kLeader, kUnknown };
