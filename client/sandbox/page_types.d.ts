@@ -18,7 +18,7 @@ declare namespace box {
   };
 }
 
-type ProtocolView = import("../../server/web/page/protocol.js").ProtocolView;
+type ProtocolView = import("../../server/web/page/protocol/protocol.js").ProtocolView;
 type Scene = import("./page/tour.js").Scene;
 // A step of the tour, in steps.js, and its texts.
 type Step = {moves: ((scene: Scene) => unknown)[], mode?: string, wipingMove?: number};

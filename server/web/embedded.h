@@ -8,7 +8,7 @@
 namespace fila::web {
 
 struct EmbeddedFile {
-  std::string_view name;  // such as "index.html"
+  std::string_view name;  // the path in that folder, such as "index.html" or "base/dom.js"
   std::string_view content;
 };
 

@@ -281,7 +281,7 @@ def a_token_goes_in_plain_text_only_if_the_reader_agrees(page, _):
 def a_token_stays_in_its_tunnel(page, _):
     page.open()
     called = page.browser.execute_async_script("""
-        import("./api.js").then(({learnUrls, useToken, way}) => {
+        import("./data/api.js").then(({learnUrls, useToken, way}) => {
           const urls = ["http://far.localhost:1", "http://127.0.0.2:1", "https://far.localhost:1"];
           useToken("secret");
           learnUrls({node_id: 1, nodes: urls.map((url, place) => ({node_id: 7 + place, url}))});

@@ -4,8 +4,8 @@ const done = arguments[0];
 const TEXTS = ["election ok", "promise"];
 
 async function unlabelled() {
-  const {drawLabels} = await import("/arrow_labels.js");
-  const {LabelSpace} = await import("/label_space.js");
+  const {drawLabels} = await import("/protocol/arrow_labels.js");
+  const {LabelSpace} = await import("/protocol/label_space.js");
   const context = document.createElement("canvas").getContext("2d");
   context.font = "12px system-ui, sans-serif";
   const found = [];

@@ -27,7 +27,7 @@ function beat(history, node, from, count) {
 }
 
 async function tell() {
-  const {History} = await import("/history.js");
+  const {History} = await import("/protocol/history.js");
   const history = new History(new Set(["election"]));
   elect(history, 1, "1.2");
   beat(history, 1, 10, 500);

@@ -7,7 +7,7 @@ const NODES = [1, 2, 3].map((id) => ({id, up: true, leads: id === 3}));
 const done = arguments[0];
 
 async function measure() {
-  const [{History}, {Diagram}] = await Promise.all([import("/history.js"), import("/diagram.js")]);
+  const [{History}, {Diagram}] = await Promise.all([import("/protocol/history.js"), import("/protocol/diagram.js")]);
   const history = new History(new Set(["commit"]));
   let lamport = 0;
   // Each message is sent by one node and received by the next, whose events arrive first.

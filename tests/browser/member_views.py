@@ -4,7 +4,7 @@ from harness import wait_until
 from harness.cluster import Cluster
 
 VOTELESS = """
-    import("/lives.js").then(({Lives}) => {
+    import("/protocol/lives.js").then(({Lives}) => {
       const lives = new Lives();
       lives.note({name: "node_joining", node: 4, at: 10, fields: {}});
       for (const [at, member] of [[20, "false"], [30, "true"], [40, "true"], [50, "false"]])

@@ -12,7 +12,7 @@ const EVENTS = {
 };
 
 async function tell() {
-  const {History} = await import("/history.js");
+  const {History} = await import("/protocol/history.js");
   const history = new History(new Set(["election"]));
   for (const [node, events] of Object.entries(EVENTS)) {
     const sent =

@@ -21,7 +21,7 @@ NO_HEALTH = """
         (url.pathname === "/v1/health" ? new Response("", {status: 503}) : real(url, how));"""
 FILL_DISK = """
     const [done] = arguments;
-    import("./cluster.js").then(({stateOf}) => done(stateOf(2) && Object.assign(stateOf(2), {disk_free: 1})));"""
+    import("./data/cluster.js").then(({stateOf}) => done(stateOf(2) && Object.assign(stateOf(2), {disk_free: 1})));"""
 POLLS = "return performance.getEntriesByType('resource').filter(({name}) => name.endsWith('/v1/cluster')).length"
 
 

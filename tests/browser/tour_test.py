@@ -90,7 +90,7 @@ def the_diagram_has_a_translation_for_each_text(page, _):
 
 
 def only_a_leader_steps_down(page, _):
-    said = page.browser.execute_script("""return import("/meanings.js").then(({didOf}) =>
+    said = page.browser.execute_script("""return import("/protocol/meanings.js").then(({didOf}) =>
         [{reason: "quorum_lost"}, {leader: "3"}].map((fields) => didOf({name: "leader_stepped_down", fields})));""")
     assert said == ["stepped down", "lost the leader"], said
 

@@ -7,11 +7,12 @@ const LITERAL = /(\bt\()?("(?:[^"\\\n]|\\.)*")/g;
 const PROSE = /^[A-Z][a-z]|[a-z}] | [a-z{]/;
 
 async function textsInSource() {
-  const [paths, texts] = [new Set(["/protocol.js", "/theme.js"]), []];
+  const [paths, texts] = [new Set(["/protocol/protocol.js", "/base/theme.js"]), []];
   for (const path of paths) {
     if (NO_TEXTS.test(path)) continue;
     const source = (await (await fetch(path)).text()).replace(NOT_SHOWN, "").replace(/" \+\s+"/g, "");
-    for (const [, other] of source.matchAll(/from "\.(.+)"/g)) paths.add(other);
+    for (const [, other] of source.matchAll(/from "(\..+)"/g))
+      paths.add(new URL(other, location.origin + path).pathname);
     for (const [, isTranslated, literal] of source.matchAll(LITERAL))
       if (isTranslated || PROSE.test(JSON.parse(literal))) texts.push(JSON.parse(literal));
   }
@@ -19,7 +20,7 @@ async function textsInSource() {
 }
 
 return (async () => {
-  const {EVENTS} = await import("/meanings.js");
+  const {EVENTS} = await import("/protocol/meanings.js");
   const {texts} = (await import("/sandbox/diagram_pt.js")).DIAGRAM_IN_PORTUGUESE;
   const english = [...await textsInSource(), ...Object.values(EVENTS).map(([, , did]) => did), ...arguments[0]];
   const names = (text) => String(text.match(/{\w+}/g)?.sort());

@@ -97,7 +97,7 @@ def a_queue_has_rates_and_a_limit_per_group(page, cluster):
     wait_until("a rate", added_shows)
     assert page.text("tr[data-key=busy] td:nth-child(9)") == "–", "no task has ended"
     rates = page.browser.execute_async_script("""
-        import("./rates.js").then(({ratesOf}) => {
+        import("./data/rates.js").then(({ratesOf}) => {
           let rates;
           arguments[0]([[100, 10], [120, 14], [5, 5], [9, 1], [9, 7]].map(([added, ready], i) => {
             rates = ratesOf({added: String(added), ready: String(ready)}, rates, 2000 * i);

@@ -1,6 +1,6 @@
 // The buttons with which people use the cluster and break it.
 
-import {el} from "../dom.js";
+import {el} from "../base/dom.js";
 
 import {say} from "./language.js";
 import {press} from "./presses.js";

@@ -1,6 +1,6 @@
 // The protocol view in Brazilian Portuguese, for translation.js. Messages keep their names.
 
-import {HELP} from "../event_details.js";
+import {HELP} from "../protocol/event_details.js";
 
 import {MEANINGS} from "./meanings_pt.js";
 

@@ -1,6 +1,6 @@
 // The language of the page.
 
-import {fill, setTranslation} from "../translation.js";
+import {fill, setTranslation} from "../base/translation.js";
 
 import {DIAGRAM_IN_PORTUGUESE} from "./diagram_pt.js";
 import {ENGLISH} from "./words_en.js";

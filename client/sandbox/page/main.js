@@ -1,8 +1,8 @@
 // Puts the sandbox's page together: the tally, the nodes' own protocol view, the controls and the tour.
 
-import {el, render} from "../dom.js";
-import {ProtocolView} from "../protocol.js";
-import {themeButton, watchTheme} from "../theme.js";
+import {el, render} from "../base/dom.js";
+import {themeButton, watchTheme} from "../base/theme.js";
+import {ProtocolView} from "../protocol/protocol.js";
 
 import {nodeTools, panel} from "./controls.js";
 import {language, otherLanguage, say, switchLanguage} from "./language.js";

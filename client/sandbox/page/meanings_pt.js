@@ -1,6 +1,6 @@
 // The explanations of meanings.js in Brazilian Portuguese, under the same names.
 
-import {EVENTS, MESSAGES} from "../meanings.js";
+import {EVENTS, MESSAGES} from "../protocol/meanings.js";
 
 const OF_MESSAGES = {
   heartbeat: "Mostra que o remetente está vivo. Ecoa o último heartbeat do outro nó, o que prova que a ligação " +

@@ -1,7 +1,7 @@
 // The buttons that were pressed. The sandbox's program keeps them by name, so they can be shown in either language.
 // A name has two keys of words_en.js, for the place and the label: "node.kill". A move of the tour is "tour.clock.1".
 
-import {fill} from "../translation.js";
+import {fill} from "../base/translation.js";
 
 import {words} from "./language.js";
 import {stateNow} from "./sandbox.js";

@@ -1,7 +1,7 @@
 // Talks to the sandbox's program: reads its state and the nodes' events, and sends it actions.
 
-import {call, Refused} from "../api.js";
-import {repeat} from "../live.js";
+import {call, Refused} from "../data/api.js";
+import {repeat} from "../data/live.js";
 
 const READ_MILLISECONDS = 150;
 const PROBLEM_MILLISECONDS = 5_000;

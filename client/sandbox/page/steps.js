@@ -2,7 +2,7 @@
 // Their texts are in the words_*.js files, under the same names and in the same order. The reader can
 // press any button between two moves, so a move repairs what it needs.
 
-import {SHOWN_AT_FIRST} from "../protocol.js";
+import {SHOWN_AT_FIRST} from "../protocol/protocol.js";
 
 const SLOW_CLOCK_MILLISECONDS = 50;
 

@@ -1,6 +1,6 @@
 // The numbers that say whether the cluster has kept its promise.
 
-import {el} from "../dom.js";
+import {el} from "../base/dom.js";
 
 import {language, say} from "./language.js";
 import {press} from "./presses.js";

@@ -1,8 +1,8 @@
 // The guided tour: shows a step, runs its moves, and ticks each one off when its result has really been seen.
 
-import {el} from "../dom.js";
-import {SHOWN_AT_FIRST} from "../protocol.js";
-import {fill} from "../translation.js";
+import {el} from "../base/dom.js";
+import {fill} from "../base/translation.js";
+import {SHOWN_AT_FIRST} from "../protocol/protocol.js";
 
 import {say, words} from "./language.js";
 import {press} from "./presses.js";

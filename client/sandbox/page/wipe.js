@@ -1,7 +1,7 @@
 // Asks before the only action that loses tasks.
 
-import {openDialog} from "../dialog.js";
-import {el} from "../dom.js";
+import {el} from "../base/dom.js";
+import {openDialog} from "../widgets/dialog.js";
 
 import {say} from "./language.js";
 

@@ -1,21 +1,21 @@
 // The frame around the views: navigation, theme, keys, and what the page has to say about itself.
 
-import {allFailures} from "./all_failures.js";
-import {exposesToken, useToken, way} from "./api.js";
-import {cluster, homeIsGone, nodeOf, onChange, watchCluster} from "./cluster.js";
-import {inform} from "./dialog.js";
-import {el, render} from "./dom.js";
-import {findField, foundTasks} from "./find_task.js";
-import {isUp} from "./members.js";
-import {overview} from "./overview.js";
-import {protocol} from "./protocol.js";
-import {queue} from "./queue.js";
-import {queueTable} from "./queues.js";
-import {scheduleTable} from "./schedules.js";
-import {oneSet, setTable} from "./sets.js";
-import {task} from "./task.js";
-import {switchTheme, themeButton, watchTheme} from "./theme.js";
-import {oneWorker, workerTable} from "./workers.js";
+import {el, render} from "./base/dom.js";
+import {switchTheme, themeButton, watchTheme} from "./base/theme.js";
+import {exposesToken, useToken, way} from "./data/api.js";
+import {cluster, homeIsGone, nodeOf, onChange, watchCluster} from "./data/cluster.js";
+import {isUp} from "./data/members.js";
+import {protocol} from "./protocol/protocol.js";
+import {allFailures} from "./views/all_failures.js";
+import {findField, foundTasks} from "./views/find_task.js";
+import {overview} from "./views/overview.js";
+import {queue} from "./views/queue.js";
+import {queueTable} from "./views/queues.js";
+import {scheduleTable} from "./views/schedules.js";
+import {oneSet, setTable} from "./views/sets.js";
+import {task} from "./views/task.js";
+import {oneWorker, workerTable} from "./views/workers.js";
+import {inform} from "./widgets/dialog.js";
 
 const RELOADED_FOR = "fila-reloaded-for";
 const STEADY_FETCHES = 6;

@@ -258,7 +258,7 @@ class Permissions(unittest.TestCase):
         pages = self.send("GET", "/absent", None, None)[1].split(":")[1].split()
         self.assertLessEqual({"/metrics", "/web/state", "/healthz", "/app.js"}, set(pages))
         for page in set(pages) - {"/v1/"}:
-            if re.fullmatch(r"/|/healthz|/readyz|/v1/openapi\.json|/\w+\.(js|css|svg)", page):
+            if re.fullmatch(r"/|/healthz|/readyz|/v1/openapi\.json|(/\w+)+\.(js|css|svg)", page):
                 self.assertEqual(self.send("GET", page, None, None)[0], 200, page)
                 continue
             for caller in STRANGERS + CALLERS:
