@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any, Awaitable, Callable, Optional
 from weakref import WeakKeyDictionary
 
-from fila._worker import lease_of
+from fila._settlement import lease_of
 from fila.errors import Error, LeaseLost
 from fila.tasks import Task, duration
 from fila.v1 import queue_pb2

@@ -19,7 +19,8 @@ from typing import Any, Awaitable, Callable, cast
 
 from fila._contexts import unshare_locals
 from fila._handlers import is_async
-from fila._worker import Worker, taken_over
+from fila._settlement import taken_over
+from fila._worker import Worker
 from fila.tasks import Task
 
 _caches = threading.local()  # by alias

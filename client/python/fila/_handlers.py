@@ -18,8 +18,9 @@ from typing import Any, Callable, Optional, Set, Tuple
 
 from fila import _clock
 from fila._policy import URGENT_SECONDS
+from fila._settlement import taken_over
 from fila._threads import new_queue
-from fila._worker import Worker, taken_over
+from fila._worker import Worker
 from fila.errors import WorkerStuck
 from fila.tasks import Task
 

@@ -12,8 +12,9 @@ from dataclasses import replace
 from typing import Any, Callable, ContextManager, Coroutine, Dict, Generator, Iterator, Sequence, Tuple
 
 from fila._handlers import is_async
+from fila._settlement import Encoded, taken_over
 from fila._steps import Steps, T
-from fila._worker import Encoded, Worker, taken_over
+from fila._worker import Worker
 from fila.hooks import Edit, Enqueue, Hook
 from fila.tasks import Reject, Task
 from fila.v1 import queue_pb2

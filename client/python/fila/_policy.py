@@ -14,7 +14,7 @@ from fila.v1 import queue_pb2
 DEQUEUE_TASKS = 1000
 URGENT_SECONDS = 0.05
 WORK_SHARE = 0.4  # of its tasks' patience, which a reserve can last
-SHORTEST_LEASE, USUAL_LEASE = 1.0, 30.0
+SHORTEST_LEASE = 1.0
 TIDY_UP_SECONDS = 5.0  # for the calls of a stopping worker that no verdict depends on; it outlasts an election
 REPEAT, RETURN, RETRY, REJECT = "repeat", "return", "retry", "reject"
 

@@ -21,11 +21,11 @@ from fila._handlers import UNBEGUN, Attempt, Handlers, Starts, forget_traceback,
 from fila._ids import new_id
 from fila._progress import Reporter
 from fila._reserve import Reserve
+from fila._settlement import Settlement, after_failure, after_success, lease_of, lease_with_progress, returned, task_of
 from fila._settler import CALL_LEASES, CALL_SECONDS, CarryOut, Settler, logged
 from fila._stack_traces import stack_trace_of
 from fila._watchdog import STUCK_SECONDS, Watchdog, gil_timer
-from fila._worker import (QueuesLease, Settlement, Worker, after_failure, after_success, lease_of, lease_with_progress,
-                          returned, task_of, worker_of)
+from fila._worker import QueuesLease, Worker, worker_of
 from fila._worker_info import worker_id, worker_info
 from fila.errors import Error, Unavailable, WorkerStuck
 from fila.tasks import Later, Reject, Retry, Seconds, Task, duration

@@ -9,8 +9,8 @@ from collections import deque
 from typing import Any, Awaitable, Callable, Container, Deque, Dict, List, Optional, Set, Tuple, TypeVar
 
 from fila import _calls, _clock, _policy
+from fila._settlement import Settlement, follow_ups_refused, lease_of, retry_delay, returned
 from fila._steps import Steps
-from fila._worker import Settlement, follow_ups_refused, lease_of, retry_delay, returned
 from fila.errors import Error
 from fila.tasks import Task
 from fila.v1 import queue_pb2

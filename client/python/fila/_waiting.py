@@ -12,7 +12,8 @@ from typing import Any, Callable, Iterator, List, Optional, Sequence
 from fila import _checkpoints
 from fila._contexts import own_context
 from fila._handlers import call_epilogue
-from fila._worker import Settlement, Worker, after_failure, after_success, task_of
+from fila._settlement import Settlement, after_failure, after_success, task_of
+from fila._worker import Worker
 from fila.client import Client
 from fila.errors import NotFound
 from fila.tasks import Task, duration

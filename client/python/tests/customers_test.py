@@ -17,7 +17,7 @@ from harness import PATIENCE_SECONDS, main
 from harness.cluster import Cluster
 
 import fila.aio
-from fila import _calls, _run, _worker
+from fila import _calls, _run, _settlement
 from fila.v1 import admin_pb2, queue_pb2
 
 HOUR = 3600
@@ -156,7 +156,7 @@ class CustomersWithoutNodes(unittest.IsolatedAsyncioTestCase):
         for delay in float("nan"), timedelta(days=367):
             self.assertRaisesRegex(fila.Invalid, "delay", fila.Later, delay)
         for error, expected in (fila.Later(-5), (0, "", False)), (Busy(), (HOUR, "HTTP 429", True)):
-            nack = _worker.after_failure(fila.Task("q", "1", b""), pickle.loads(pickle.dumps(error)))
+            nack = _settlement.after_failure(fila.Task("q", "1", b""), pickle.loads(pickle.dumps(error)))
             self.assertEqual((nack.delay.seconds, nack.reason, nack.whole_group), expected)
 
 

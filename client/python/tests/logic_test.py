@@ -23,7 +23,8 @@ sys.path.append(f"{sys.path[0]}/../../../tests")
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 
 import fila
-from fila import _calls, _process, _roster, _route, _run, _settings, _settler, _signals, _steps, _worker as workers, errors, tasks
+from fila import (_calls, _process, _roster, _route, _run, _settings, _settlement, _settler, _signals, _steps, _worker,
+                  errors, tasks)
 from fila._connection import Connection
 from fila.rpc import error_details_pb2, status_pb2
 from fila.v1 import admin_pb2, cluster_pb2, queue_pb2, schedule_pb2
@@ -538,7 +539,7 @@ class Tasks(unittest.TestCase):
         self.assertEqual(fila.NewTask("x", at=moment).message().deliver_at.ToJsonString(), "2026-12-24T16:30:00Z")
 
     def test_have_copies_that_do_not_take_an_old_deadline_for_a_lost_lease(self):
-        task = workers.task_of(queue_pb2.LeasedTask(task_id="7", lease_token=9), leased_until=0.0)
+        task = _settlement.task_of(queue_pb2.LeasedTask(task_id="7", lease_token=9), leased_until=0.0)
         self.assertFalse(pickle.loads(pickle.dumps(task)).lease_lost or dataclasses.replace(task, id="8").lease_lost)
         with mock.patch("os.getpid", return_value=-1):  # as in a forked child
             self.assertFalse(task.lease_lost)
@@ -566,20 +567,20 @@ class Workers(unittest.TestCase):
             fila.worker("mail", concurrency=0)
 
     def test_acknowledge_with_the_result(self):
-        request = workers.after_success(self.task, {"sent": True})
+        request = _settlement.after_success(self.task, {"sent": True})
         self.assertEqual((request.leases[0].task_id, request.leases[0].lease_token, request.leases[0].result),
                          ("7", 9, b'{"sent":true}'))
 
     def test_acknowledge_without_a_result_that_cant_be_kept(self):
-        for value, problem in (bytes(workers.RESULT_BYTES + 1), "65537"), (object(), "object"), (float("nan"), "NaN"):
-            lease, = workers.after_success(self.task, value).leases
+        for value, problem in (bytes(_settlement.RESULT_BYTES + 1), "65537"), (object(), "object"), (float("nan"), "NaN"):
+            lease, = _settlement.after_success(self.task, value).leases
             self.assertEqual(lease.result, b"")
             self.assertIn(problem, lease.result_problem)
 
     def test_reject_a_task_whose_next_tasks_can_never_be_added(self):
         for then, reason in (([("next", 1)] * 1001, "1001"), ([("next", object())], "object"), ([("Next", 1)], "queue"),
                              (("next", 1), "pair"), ([("next", bytes(1 << 20))] * 9, "too large")):
-            request = workers.after_success(self.task, fila.Done(then=then))
+            request = _settlement.after_success(self.task, fila.Done(then=then))
             self.assertTrue(request.reject)
             self.assertIn(reason, request.reason[:256])
 
@@ -593,7 +594,7 @@ class Workers(unittest.TestCase):
         try:
             parse()
         except KeyError as error:
-            reason = workers.after_failure(self.task, error).reason
+            reason = _settlement.after_failure(self.task, error).reason
             line = error.__traceback__.tb_next.tb_lineno
         self.assertRegex(reason.encode()[:256].decode(errors="ignore"),
                          rf"^KeyError: 'é+\.\.\.; at logic_test.py:{line} in parse, from logic_test.py:\d+ in test_record")
@@ -605,7 +606,7 @@ class Workers(unittest.TestCase):
 
         for wrong, problem in ((lambda: fila.worker(print), "queue is missing"), (lambda: fila.worker("mail")(yields), "yield"),
                                (lambda: fila.worker("mail", concurrency=2.5), "concurrency"),
-                               (lambda: workers.worker_of(fila.worker("mail")(lambda: None)), "one argument"),
+                               (lambda: _worker.worker_of(fila.worker("mail")(lambda: None)), "one argument"),
                                (lambda: fila.Retry(delay="60"), "delay")):
             self.assertRaisesRegex(TypeError, problem, wrong)
 
@@ -621,25 +622,25 @@ class Workers(unittest.TestCase):
                           size(0.0, 1), size(9.0, 1, prefetch=7)], [500, 32, 0, 0, 0, 4, 7])
 
     def test_add_the_next_tasks_with_the_ack(self):
-        request = workers.after_success(self.task, fila.Done("ok", then=[("next", fila.NewTask("y", priority=3))]))
+        request = _settlement.after_success(self.task, fila.Done("ok", then=[("next", fila.NewTask("y", priority=3))]))
         self.assertEqual((request.lease.result, request.follow_ups[0].queue, request.follow_ups[0].task.priority),
                          (b"ok", "next", 3))
 
     def test_return_failed_tasks_with_the_reason_and_the_backoff(self):
-        request = workers.after_failure(self.task, KeyError("é" * 2000))
+        request = _settlement.after_failure(self.task, KeyError("é" * 2000))
         self.assertEqual((request.backoff, request.HasField("delay"), request.not_begun), (True, False, False))
         self.assertLessEqual(len(request.reason.encode()), 1024)
         for attempt, least in (1, 0.1), (2, 0.2), (5, 1.6), (13, 409.6), (14, 420), (999, 420):
-            delays = sorted(workers.retry_delay(attempt) / least for _ in range(500))
+            delays = sorted(_settlement.retry_delay(attempt) / least for _ in range(500))
             self.assertTrue(1 <= delays[0] < 1.05 and 1.2 < delays[-1] <= 1.25, (attempt, delays[0], delays[-1]))
-        request = workers.after_failure(self.task, fila.Retry("busy", delay=60))
+        request = _settlement.after_failure(self.task, fila.Retry("busy", delay=60))
         self.assertEqual((request.delay.seconds, request.reason), (60, "busy"))
         for past in (-0.5, timedelta(seconds=-1)):
-            request = workers.after_failure(self.task, fila.Retry("the limit has just ended", delay=past))
+            request = _settlement.after_failure(self.task, fila.Retry("the limit has just ended", delay=past))
             self.assertEqual((request.HasField("delay"), request.delay.ToMilliseconds()), (True, 0))
 
     def test_reject_tasks_that_can_never_succeed(self):
-        request = workers.after_failure(self.task, fila.Reject("no address"))
+        request = _settlement.after_failure(self.task, fila.Reject("no address"))
         self.assertEqual((request.reject, request.reason, request.HasField("delay")), (True, "no address", False))
 
 

@@ -12,7 +12,7 @@ from harness import PATIENCE_SECONDS
 from harness.cluster import Cluster, caller
 
 import fila.aio
-from fila import _worker
+from fila import _settlement
 from fila.v1 import admin_pb2, queue_pb2
 
 TOKEN, PRODUCER_TOKEN = "token-of-an-operator", "token-of-a-producer"
@@ -100,7 +100,7 @@ class StackTraces(WithNode):
         try:
             fail(task)
         except ValueError as error:
-            trace = _worker.after_failure(task, error).stack_trace
+            trace = _settlement.after_failure(task, error).stack_trace
         self.assertIn(len(trace.encode()), range(4090, 4097))
         self.assertRegex(trace, r"(?s)^Traceback.*first \\udc80 \(token\) €+\n\[\.\.\.\]\n€+ last\n$")
 

@@ -8,7 +8,7 @@ sys.path.extend([f"{sys.path[0]}/..", f"{sys.path[0]}/../../../tests"])
 
 from harness import TOP, main
 
-from fila import _credence, _policy, _worker, errors
+from fila import _credence, _policy, _settlement, errors
 from fila.rpc import error_details_pb2, status_pb2
 from fila.v1 import cluster_pb2, queue_pb2
 
@@ -50,7 +50,7 @@ class Policy(unittest.TestCase):
         for seconds, in rows("tidy_ups", float):
             self.assertEqual(_policy.TIDY_UP_SECONDS, seconds)
         for attempt, least in rows("retries", int):
-            self.assertTrue(least <= 1000 * _worker.retry_delay(attempt) <= least * 1.25, attempt)
+            self.assertTrue(least <= 1000 * _settlement.retry_delay(attempt) <= least * 1.25, attempt)
 
     def test_of_choosing_a_node(self):
         for row in rows("nodes"):

@@ -12,7 +12,7 @@ from unittest import mock
 
 import fila
 import fila.testing
-from fila import _worker
+from fila import _settlement
 from fila.v1 import admin_pb2, queue_pb2
 from harness import FILAD, PATIENCE_SECONDS
 
@@ -87,7 +87,7 @@ class Reports(unittest.TestCase):
         try:
             raise ValueError("outer " * 900) from OSError("inner " * 900)
         except ValueError as error:
-            trace = _worker.after_failure(fila.Task("q", "1", b""), error).stack_trace
+            trace = _settlement.after_failure(fila.Task("q", "1", b""), error).stack_trace
         self.assertRegex(trace, r"(?s)^OSError: inner.*in test_a_long_stack.*raise ValueError.*outer \n$")
         self.assertLessEqual(len(trace.encode()), 4096)
 
@@ -96,7 +96,7 @@ class Reports(unittest.TestCase):
         for given, sent in (((2.5, -1, None), (2, 0, "")), ((float("nan"), float("inf"), 7), (0, 0, "7")),
                             ((1 << 70, None, "\udc80"), (2 ** 64 - 1, 0, "?")), (({}, "9", Unprintable()), (0, 9, ""))):
             task.progress(*given)
-            report = _worker.lease_with_progress(task).progress
+            report = _settlement.lease_with_progress(task).progress
             self.assertEqual((report.done, report.total, report.note), sent)
 
     def test_an_invalid_trace_context_of_a_next_task_is_dropped(self) -> None:

@@ -14,6 +14,7 @@ from fila._celery.broker import Broker
 from fila._celery.link import ACK, FAIL, REJECT, REJECTED, REQUEUE, RETRY, SNOOZE, UNBEGUN, log
 from fila._celery.revoke_keys import Standing
 from fila._celery.tickets import Ticket, now
+from fila._worker import USUAL_LEASE
 from fila.errors import Error, UpgradeNeeded
 from fila.tasks import duration
 from fila.v1 import queue_pb2
@@ -38,7 +39,7 @@ class Lease:
     token: int
     attempt: int
     extend_at: float  # by now()
-    seconds: float = _policy.USUAL_LEASE
+    seconds: float = USUAL_LEASE
     time_limit: float = math.inf
     patience: float = math.inf
     last_attempt: bool = False
@@ -191,7 +192,7 @@ class Leases:
     async def _keep_extending(self) -> None:
         while True:
             self._look.clear()
-            self._extend_at = min((lease.extend_at for lease in self._kept()), default=now() + _policy.USUAL_LEASE)
+            self._extend_at = min((lease.extend_at for lease in self._kept()), default=now() + USUAL_LEASE)
             timer = asyncio.get_running_loop().call_later(self._extend_at - now(), self._look.set)
             await self._look.wait()
             timer.cancel()
