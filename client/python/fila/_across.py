@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Callable, Dict, List, Sequence, Tuple, Union, cast
 
-from fila import _arguments, _clock, _hooked
+from fila import _arguments, _clock, _enqueue_hooks
 from fila._batches import BATCH_TASKS, PAUSE_SECONDS, Batches, BatchSize, Item
 from fila._steps import Pause, Steps
 from fila.errors import Error, Invalid
@@ -41,7 +41,7 @@ class Across(Batches):
 
     def run(self, hooks: Sequence[Hook], atomic: bool) -> Steps[List[Receipt]]:
         """Each queue's tasks pass the hooks as one call of their own."""
-        with _hooked.around_each(hooks, [Enqueue(queue) for queue in dict.fromkeys(self._queues)]) as edits:
+        with _enqueue_hooks.around_each(hooks, [Enqueue(queue) for queue in dict.fromkeys(self._queues)]) as edits:
             def edit(task: queue_pb2.NewTask) -> None:
                 edits[self._queues[len(self._receipts) - 1]](task)
 

@@ -11,7 +11,7 @@ import logging
 import random
 from typing import Any, Callable, Iterable, List, Optional, Sequence, Set, Tuple, Union
 
-from fila import _arguments, _clock, _hooked
+from fila import _arguments, _clock, _enqueue_hooks
 from fila._across import OWN_QUEUES, Across
 from fila._batches import Batches, BatchSize
 from fila._ids import FIRST_REQUEST, new_id
@@ -178,12 +178,12 @@ class Calls:
             message.request_id = FIRST_REQUEST if made and message.task_id == made else new_id()
             return self._repeat(queue_pb2.EnqueueRequest(queue=name, task=message))
 
-        response, _ = yield from _hooked.enqueue(self.hooks, Enqueue(name), send)
+        response, _ = yield from _enqueue_hooks.enqueue(self.hooks, Enqueue(name), send)
         return receipt_of(queue, response.receipt, [made])
 
     def enqueue_many(self, queue: str, tasks: Iterable[object], set: str = "") -> Steps[List[Receipt]]:
         batches = Batches(self.call, queue, self._batch_size, self.timeout, set)
-        return _hooked.enqueue(self.hooks, Enqueue(batches.queue), lambda edit: batches.add(tasks, edit))
+        return _enqueue_hooks.enqueue(self.hooks, Enqueue(batches.queue), lambda edit: batches.add(tasks, edit))
 
     def enqueue_across(self, tasks: Iterable[Tuple[str, object]], atomic: bool, set: str) -> Steps[List[Receipt]]:
         return Across(self.call, tasks, self._batch_size, self.timeout, set).run(self.hooks, atomic)

@@ -16,7 +16,7 @@ import signal
 import threading
 from typing import Any, Awaitable, Callable, Dict, Iterable, List, Optional, Sequence, Set, Tuple
 
-from fila import _arguments, _calls, _checkpoints, _clock, _databases, _hooked, _policy, _signals
+from fila import _arguments, _calls, _checkpoints, _clock, _databases, _handler_hooks, _policy, _signals
 from fila._handlers import UNBEGUN, Attempt, Handlers, Starts, forget_traceback, keeps_place
 from fila._ids import new_id
 from fila._progress import Reporter
@@ -192,7 +192,7 @@ class _Shift:
 
     def __init__(self, carry_out: CarryOut, calls: _calls.Calls, worker: Worker, fail: Callable[[BaseException], None],
                  on_stuck: Callable[[WorkerStuck], None]) -> None:
-        wrapped = _databases.cleaned(worker, lambda each: _hooked.worker(calls.hooks, each))
+        wrapped = _databases.cleaned(worker, lambda each: _handler_hooks.worker(calls.hooks, each))
         self.handlers = Handlers(wrapped, gil_timer.start, on_stuck, self._settle_left_behind)
         self._fail = fail
         self._carry_out = carry_out

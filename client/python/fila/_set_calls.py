@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Callable, List, Optional, Sequence
 
-from fila import _arguments, _hooked
+from fila import _arguments, _enqueue_hooks
 from fila._steps import Pause, Steps
 from fila._wait_limit import WaitLimit
 from fila.errors import NotDone, NotFound
@@ -48,7 +48,7 @@ class SetCalls:
             edit(request.task)
             return self._call(request)
 
-        response = yield from _hooked.enqueue(self._hooks, Enqueue(request.queue, follow_up=True), send)
+        response = yield from _enqueue_hooks.enqueue(self._hooks, Enqueue(request.queue, follow_up=True), send)
         return _set_of(response.set)
 
     def close(self, name: str) -> Steps[TaskSet]:

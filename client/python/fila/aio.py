@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Set, Tuple, TypeVar, Union
 from zoneinfo import ZoneInfo
 
-from fila import _calls, _clock, _hooked, _queue_calls, _run, _settings, _sharing, _status_call
+from fila import _calls, _clock, _enqueue_hooks, _queue_calls, _run, _settings, _sharing, _status_call
 from fila._lookout import Lookout
 from fila._process import ProcessWire
 from fila._reports import await_report
@@ -30,7 +30,8 @@ class Client:
     def __init__(self, servers: _settings.Servers = None, *, timeout: float = 30.0, tls_ca: _settings.File = None,
                  tls_cert: _settings.File = None, tls_key: _settings.File = None, token_file: _settings.File = None,
                  hooks: Sequence[Hook] = ()) -> None:
-        self._begin(_settings.Settings.of(servers, timeout, tls_ca, tls_cert, tls_key, token_file), _hooked.checked(hooks))
+        self._begin(_settings.Settings.of(servers, timeout, tls_ca, tls_cert, tls_key, token_file),
+                    _enqueue_hooks.checked(hooks))
 
     @classmethod
     def _of(cls, settings: _settings.Settings, hooks: Sequence[Hook] = ()) -> Client:

@@ -9,7 +9,7 @@ from datetime import datetime
 from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Tuple, TypeVar, Union
 from zoneinfo import ZoneInfo
 
-from fila import _calls, _hooked, _queue_calls, _settings, _sharing, _status_call, aio
+from fila import _calls, _enqueue_hooks, _queue_calls, _settings, _sharing, _status_call, aio
 from fila._lookout import Lookout
 from fila._process import ProcessWire
 from fila._steps import Answer, Pause, SharedTry, Steps
@@ -38,7 +38,8 @@ class Client:
         """List all nodes as servers, in case one is down. What is not given comes from FILA_SERVERS (otherwise, the nodes
         of ./run-local.sh), FILA_CLIENT_TLS_CA, FILA_CLIENT_TLS_CERT, FILA_CLIENT_TLS_KEY and FILA_CLIENT_TOKEN_FILE.
         Hooks run around its enqueues and the handlers of its workers."""
-        self._begin(_settings.Settings.of(servers, timeout, tls_ca, tls_cert, tls_key, token_file), _hooked.checked(hooks))
+        self._begin(_settings.Settings.of(servers, timeout, tls_ca, tls_cert, tls_key, token_file),
+                    _enqueue_hooks.checked(hooks))
 
     def _begin(self, settings: _settings.Settings, hooks: Sequence[Hook]) -> None:
         self._settings = settings

@@ -15,7 +15,7 @@ from typing import Any, Dict, Iterator, Sequence
 
 from google.protobuf import json_format
 
-from fila import _arguments, _hooked
+from fila import _arguments, _enqueue_hooks
 from fila._calls import checked_message
 from fila._ids import new_id
 from fila.hooks import Enqueue, Hook
@@ -59,7 +59,7 @@ def _request(queue: str, task: NewTask, hooks: Sequence[Hook]) -> Iterator[queue
     """Yields what Client.enqueue would send, inside the hooks."""
     request = queue_pb2.EnqueueRequest(queue=_arguments.queue_name(queue) or "default", task=checked_message(task))
     request.task.task_id = request.task.task_id or new_id()
-    with _hooked.around_each(_hooked.checked(hooks), [Enqueue(request.queue)]) as edits:
+    with _enqueue_hooks.around_each(_enqueue_hooks.checked(hooks), [Enqueue(request.queue)]) as edits:
         edits[request.queue](request.task)
         yield request
 

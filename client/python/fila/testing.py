@@ -23,7 +23,7 @@ from dataclasses import dataclass, field
 from datetime import timezone
 from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple, Union
 
-from fila import _clock, _hooked, _throwaway, _waiting
+from fila import _clock, _enqueue_hooks, _handler_hooks, _throwaway, _waiting
 from fila._worker import Worker, worker_of
 from fila.client import Client
 from fila.errors import NotFound, Unavailable
@@ -105,7 +105,8 @@ class Cluster:
         delayed: first make the delayed tasks ready, and those that wait for another attempt
         hooks: as for fila.Client, around these workers
         """
-        found = [*(_hooked.worker(_hooked.checked(hooks), worker_of(each)) for each in workers), *self._own_workers()]
+        found = [*(_handler_hooks.worker(_enqueue_hooks.checked(hooks), worker_of(each)) for each in workers),
+                 *self._own_workers()]
         if not found:
             raise TypeError("run_tasks() takes functions that are decorated with @fila.worker(QUEUE)")
         self._check_running()

@@ -6,7 +6,7 @@ from typing import Dict, List
 
 from django.core.exceptions import ImproperlyConfigured
 
-from fila import _hooked, _waiting
+from fila import _handler_hooks, _waiting
 from fila._worker import Worker
 from fila.django import _outbox
 from fila.django._api import tasks
@@ -36,7 +36,7 @@ def restore(options: Dict[str, str]) -> None:
 
 
 def workers() -> List[Worker]:
-    return [_hooked.worker(backend.client._calls.hooks, worker) for backend in _backends()
+    return [_handler_hooks.worker(backend.client._calls.hooks, worker) for backend in _backends()
             for worker in backend.workers()]
 
 

@@ -1,4 +1,4 @@
-"""Runs a client's hooks. None of them can turn a failure into a success."""
+"""Runs a client's hooks around a handler. None of them can turn a failure into a success."""
 
 from __future__ import annotations
 
@@ -6,63 +6,16 @@ import contextlib
 import contextvars
 import functools
 import inspect
-import logging
 import types
 from dataclasses import replace
-from typing import Any, Callable, ContextManager, Coroutine, Dict, Generator, Iterator, Sequence, Tuple
+from typing import Any, Callable, ContextManager, Coroutine, Generator, Sequence
 
+from fila._enqueue_hooks import around_one
 from fila._handlers import is_async
 from fila._settlement import Encoded, taken_over
-from fila._steps import Steps, T
 from fila._worker import Worker
-from fila.hooks import Edit, Enqueue, Hook
+from fila.hooks import Enqueue, Hook
 from fila.tasks import Reject, Task
-from fila.v1 import queue_pb2
-
-log = logging.getLogger("fila")
-
-
-def checked(hooks: Sequence[Hook]) -> Tuple[Hook, ...]:
-    if not isinstance(hooks, (list, tuple)) or not all(isinstance(hook, Hook) for hook in hooks):
-        raise TypeError("hooks must be a list of fila.Hook objects")
-    return tuple(hooks)
-
-
-def enqueue(hooks: Sequence[Hook], call: Enqueue, steps: Callable[[Edit], Steps[T]]) -> Steps[T]:
-    """The steps, inside the hooks. They must pass each task to the function that they get."""
-    if not hooks:
-        return (yield from steps(lambda _: None))
-    with _around_enqueue(hooks, call) as edit:
-        return (yield from steps(edit))
-
-
-@contextlib.contextmanager
-def around_each(hooks: Sequence[Hook], calls: Sequence[Enqueue]) -> Iterator[Dict[str, Edit]]:
-    """Runs the hooks for several queues at once. Each task must be passed to the function of its queue."""
-    with contextlib.ExitStack() as stack:
-        yield {call.queue: stack.enter_context(_around_enqueue(hooks, call)) for call in calls}
-
-
-@contextlib.contextmanager
-def _around_enqueue(hooks: Sequence[Hook], call: Enqueue) -> Iterator[Edit]:
-    def leave(manager: ContextManager[object], *error: Any) -> bool:
-        try:
-            manager.__exit__(*error)
-        except Exception:
-            log.exception("a hook failed after an enqueue to queue %s", call.queue)
-        return False
-
-    def edit(task: queue_pb2.NewTask) -> None:
-        for each in filter(None, edits):
-            each(task)
-
-    call, edits = replace(call, queue=call.queue or "default"), []
-    with contextlib.ExitStack() as stack:
-        for hook in hooks:
-            manager = hook.around_enqueue(call)
-            edits.append(manager.__enter__())
-            stack.push(functools.partial(leave, manager))
-        yield edit
 
 
 def worker(hooks: Sequence[Hook], plain: Worker) -> Worker:
@@ -115,7 +68,7 @@ def _with_follow_ups(hooks: Sequence[Hook], value: object) -> object:
     if value.refusal:
         raise Reject(value.refusal)
     for request in value.following:
-        with _around_enqueue(hooks, Enqueue(request.queue, follow_up=True)) as edit:
+        with around_one(hooks, Enqueue(request.queue, follow_up=True)) as edit:
             edit(request.task)
     return value
 
