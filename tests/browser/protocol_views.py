@@ -125,7 +125,8 @@ def a_node_that_was_cut_off_is_no_outage(page, _):
 
     def merged(*states):
         found = page.browser.execute_async_script(
-            'import("/data/outages.js").then(({mergeOutages}) => arguments[1](mergeOutages(arguments[0], false)))', states)
+            'import("/data/outages.js").then(({mergeOutages}) => arguments[1](mergeOutages(arguments[0], false)))',
+            states)
         return [(outage["start"][14:19], outage["seconds"]) for outage in found]
 
     page.open()
