@@ -39,8 +39,8 @@ check_versions() {
     reported=$("$programs/$program" --version) || wrong "$programs has no $program that runs here"
     [[ $reported == "$program $version" ]] || wrong "$programs has $reported, but this tree is $version; build it again"
   done
-  grep -qF "VERSION = \"$version\"" client/python/fila/_worker_info.py ||
-    wrong "client/python/fila/_worker_info.py must have the version of CMakeLists.txt, $version"
+  grep -qF "VERSION = \"$version\"" client/python/fila/_work/_worker_info.py ||
+    wrong "client/python/fila/_work/_worker_info.py must have the version of CMakeLists.txt, $version"
   grep -qF "\"version\": \"$version\"" client/typescript/package.json ||
     wrong "client/typescript/package.json must have the version of CMakeLists.txt, $version"
 }

@@ -258,7 +258,8 @@ class Version(unittest.TestCase):
         self.version = re.search(r"project\(fila VERSION ([\d.]+)", (TOP / "CMakeLists.txt").read_text())[1]
 
     def test_each_library_has_that_of_the_project(self):
-        for path, line in (("python/fila/_worker_info.py", "VERSION = "), ("go/worker_info.go", "libraryVersion = "),
+        for path, line in (("python/fila/_work/_worker_info.py", "VERSION = "),
+                           ("go/worker_info.go", "libraryVersion = "),
                            ("typescript/package.json", '"version": ')):
             self.assertIn(f'{line}"{self.version}"', (TOP / "client" / path).read_text(), f"client/{path}")
 

@@ -13,7 +13,8 @@ from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple, Un
 
 import grpc
 
-from fila import _arguments, errors
+from fila import errors
+from fila._base import _arguments
 from fila.rpc import status_pb2
 
 Servers = Union[str, Sequence[str], None]
@@ -86,7 +87,7 @@ def _is_loopback(address: str) -> bool:
 
 @dataclass(frozen=True)
 class Settings:
-    """Can be pickled."""
+    """A pickled client contains it, with this module's name. So the module must keep that name."""
 
     servers: Tuple[str, ...]
     timeout: float

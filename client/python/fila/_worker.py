@@ -1,6 +1,6 @@
 """Workers: a function and the queue whose tasks it handles. Client.run runs them.
 
-A pickled Worker contains this module's name, so the module must keep it.
+A pickled Worker contains this module's name, so the module must keep that name.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import types
 from dataclasses import dataclass, replace
 from typing import Any, Callable, Optional
 
-from fila import _arguments
+from fila._base import _arguments
 from fila.tasks import Seconds, Task
 
 USUAL_LEASE = 30.0

@@ -7,12 +7,14 @@ from datetime import datetime
 from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Set, Tuple, TypeVar, Union
 from zoneinfo import ZoneInfo
 
-from fila import _calls, _clock, _enqueue_hooks, _queue_calls, _run, _settings, _sharing, _status_call
-from fila._lookout import Lookout
-from fila._process import ProcessWire
-from fila._reports import await_report
-from fila._steps import Answer, Outcome, Pause, SharedTry, Steps
-from fila._watchdog import STUCK_SECONDS
+from fila import _settings
+from fila._base import _clock
+from fila._base._reports import await_report
+from fila._base._steps import Answer, Outcome, Pause, SharedTry, Steps
+from fila._calls import _calls, _enqueue_hooks, _queue_calls, _status_call
+from fila._net import _sharing
+from fila._work import _run
+from fila._work._watchdog import STUCK_SECONDS
 from fila.errors import Failure
 from fila.hooks import Hook
 from fila.queues import Queue, QueueSettings, Rate
@@ -20,6 +22,10 @@ from fila.schedules import Schedule
 from fila.sets import TaskSet
 from fila.status import TaskStatus
 from fila.tasks import Label, NewTask, Receipt, Result, Seconds
+
+# Last, so that their hooks run first before a fork: one can wait, and those of _work block signals and hold a lock.
+from fila._net._lookout import Lookout
+from fila._net._process import ProcessWire
 
 T = TypeVar("T")
 

@@ -20,10 +20,11 @@ try:
 except ModuleNotFoundError as missing:
     raise ModuleNotFoundError(f"fila.celery needs Celery 5.2 or later: {missing}", name=missing.name) from None
 
-from fila import _clock, _process, _roster
+from fila._base import _clock
 from fila._celery import broadcast_channel, broadcast_lines, broker, calls, health, routes, tickets
 from fila._celery.broadcast_jobs import shared_client
 from fila._celery.link import LOOK_SECONDS
+from fila._net import _process, _roster
 
 __all__ = ["Transport"]
 

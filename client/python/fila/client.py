@@ -9,11 +9,13 @@ from datetime import datetime
 from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Tuple, TypeVar, Union
 from zoneinfo import ZoneInfo
 
-from fila import _calls, _enqueue_hooks, _queue_calls, _settings, _sharing, _status_call, aio
-from fila._lookout import Lookout
-from fila._process import ProcessWire
-from fila._steps import Answer, Pause, SharedTry, Steps
-from fila._watchdog import STUCK_SECONDS
+from fila import _settings, aio
+from fila._base._steps import Answer, Pause, SharedTry, Steps
+from fila._calls import _calls, _enqueue_hooks, _queue_calls, _status_call
+from fila._net import _sharing
+from fila._net._lookout import Lookout
+from fila._net._process import ProcessWire
+from fila._work._watchdog import STUCK_SECONDS
 from fila.errors import Failure
 from fila.hooks import Hook
 from fila.queues import Queue, QueueSettings, Rate

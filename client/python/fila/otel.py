@@ -13,8 +13,8 @@ from typing import Any, Dict, Iterator, List, Optional, Tuple
 from opentelemetry import context, trace
 from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
 
-from fila import _clock
-from fila._reasons import text_of
+from fila._base import _clock
+from fila._work._reasons import text_of
 from fila.errors import Error
 from fila.hooks import Edit, Enqueue, Hook
 from fila.tasks import Later, Task

@@ -15,9 +15,10 @@ from typing import Any, Dict, Iterator, Sequence
 
 from google.protobuf import json_format
 
-from fila import _arguments, _enqueue_hooks
-from fila._calls import checked_message
-from fila._ids import new_id
+from fila._base import _arguments
+from fila._base._ids import new_id
+from fila._calls import _enqueue_hooks
+from fila._calls._calls import checked_message
 from fila.hooks import Enqueue, Hook
 from fila.tasks import NewTask
 from fila.v1 import queue_pb2

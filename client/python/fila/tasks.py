@@ -11,8 +11,8 @@ from uuid import UUID
 
 from google.protobuf import duration_pb2, timestamp_pb2
 
-from fila import _arguments, _clock
-from fila._encoding import NoPayload, encode as encode, encode_exactly
+from fila._base import _arguments, _clock
+from fila._base._encoding import NoPayload, encode as encode, encode_exactly
 from fila.errors import ResultLost
 from fila.v1 import queue_pb2
 

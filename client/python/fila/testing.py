@@ -23,7 +23,10 @@ from dataclasses import dataclass, field
 from datetime import timezone
 from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple, Union
 
-from fila import _clock, _enqueue_hooks, _handler_hooks, _throwaway, _waiting
+from fila._base import _clock
+from fila._calls import _enqueue_hooks
+from fila._fixtures import _throwaway, _waiting
+from fila._work import _handler_hooks
 from fila._worker import Worker, worker_of
 from fila.client import Client
 from fila.errors import NotFound, Unavailable

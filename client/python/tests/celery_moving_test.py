@@ -107,7 +107,7 @@ class Windows(Case):
     def test_gets_an_error_that_says_so(self) -> None:
         shop = self.shop()
         (shop.folder / "windows.py").write_text(
-            "import sys, types, fila._child\nfila._child.sys = types.SimpleNamespace(platform='win32')")
+            "import sys, types, fila._base._child\nfila._base._child.sys = types.SimpleNamespace(platform='win32')")
         shop.worker(*ALONE, "--pool=solo", "--include=windows").wait(PATIENCE_SECONDS)
         self.assertIn("on Windows, Fila can't run a Celery worker", shop.log())
 

@@ -18,7 +18,7 @@ import celery
 from celery_stage import Shop
 
 from fila._celery.broker import queue_name
-from fila._reasons import raised_at
+from fila._work._reasons import raised_at
 from fila.v1 import admin_pb2
 
 CLUSTER = Cluster((1,))

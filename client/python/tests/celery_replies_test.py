@@ -18,7 +18,7 @@ from harness.cluster import Cluster, caller
 from celery.app.task import Context
 from celery_stage import HERE, Shop
 
-from fila import _warnings
+from fila._calls import _warnings
 from fila._celery import replies
 
 CLUSTER = Cluster((1,)).guard("of-the-test", caller("test", "of-the-test", admin=["*"]),
@@ -154,7 +154,7 @@ class AQueueGoes(unittest.TestCase):
     def test_when_its_client_is_interrupted_while_its_keeper_starts_however_long_that_takes(self):
         client = Caller(self, """
             import signal, time, types
-            from fila import _child
+            from fila._base import _child
             from fila._celery.link import Link
             signal.signal(signal.SIGINT, signal.default_int_handler)
             _child._PROGRAM = _child._PROGRAM.replace("serve()", "import os; os.kill(os.getppid(), 2); serve()")
@@ -216,7 +216,7 @@ class AResultStays(unittest.TestCase):
     def test_for_a_parent_whose_child_exits_and_the_reverse(self):
         for waiter in "parent", "child":
             client = Caller(self, f"""
-                from fila import _process
+                from fila._net import _process
                 _process.expect_forks()
                 result = gated.delay('{waiter}')
                 ended, lives = os.pipe()

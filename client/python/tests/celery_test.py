@@ -26,7 +26,7 @@ from kombu.exceptions import OperationalError
 
 import fila
 from fila._celery.broker import Broker, queue_name
-from fila._worker_info import VERSION
+from fila._work._worker_info import VERSION
 from fila.v1 import admin_pb2, cluster_pb2, worker_pb2
 
 CLUSTER = Cluster(handover_seconds=None)

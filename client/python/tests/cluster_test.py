@@ -24,7 +24,9 @@ from reports import Reports  # noqa: F401
 
 import fila
 import fila.aio
-from fila import _settings, _steps, _wire
+from fila import _settings
+from fila._base import _steps
+from fila._net import _wire
 from fila.v1 import admin_pb2, cluster_pb2, queue_pb2
 
 HERE = pathlib.Path(__file__).resolve().parent

@@ -17,7 +17,8 @@ from harness import PATIENCE_SECONDS, main
 from harness.cluster import Cluster
 
 import fila.aio
-from fila import _calls, _run, _settlement
+from fila._calls import _calls
+from fila._work import _run, _settlement
 from fila.v1 import admin_pb2, queue_pb2
 
 HOUR = 3600

@@ -22,7 +22,7 @@ from pydantic_checks import Models  # noqa: F401 (main() runs it)
 
 import fila.aio
 import fila.testing
-from fila import _status_call, _warnings
+from fila._calls import _status_call, _warnings
 from fila.v1 import admin_pb2, queue_pb2
 
 cluster = client = None

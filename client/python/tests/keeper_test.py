@@ -20,11 +20,11 @@ from harness.cluster import Cluster
 
 from celery_stage import Shop
 
+from fila._base._frames import await_frame, frame
 from fila._celery import keeper, link
 from fila._celery.broker import Broker, queue_name
 from fila._celery.leases import Lease, Leases
 from fila._celery.tickets import now
-from fila._frames import await_frame, frame
 from fila.errors import Error
 from fila.v1 import admin_pb2, queue_pb2
 
@@ -280,7 +280,8 @@ class Slow(Case):
 
     def test_a_worker_ends_if_no_keeper_can_start(self):
         shop = self.shop()
-        (shop.folder / "broken.py").write_text("import fila._child\nfila._child._PROGRAM = 'raise SystemExit(1)'")
+        (shop.folder / "broken.py").write_text(
+            "import fila._base._child\nfila._base._child._PROGRAM = 'raise SystemExit(1)'")
         worker = shop.worker("--pool=solo", "--include=broken")
         self.assertEqual(worker.wait(PATIENCE_SECONDS), 1, shop.log())
         self.assertIn("can't start", shop.log())

@@ -368,8 +368,8 @@ class Outages(Case):
             self.assertEqual(self.stats(name, cluster).ready, 1)
 
     def test_are_not_reported_for_a_helper_process_that_starts_slowly(self) -> None:
-        program = ("import kombu, fila.celery; from fila import _child, _process; _process.expect_forks(); "
-                   "_child._PROGRAM = 'import time; time.sleep(2); ' + _child._PROGRAM; "
+        program = ("import kombu, fila.celery; from fila._base import _child; from fila._net import _process; "
+                   "_process.expect_forks(); _child._PROGRAM = 'import time; time.sleep(2); ' + _child._PROGRAM; "
                    f"kombu.Connection('{URL}?timeout={PATIENCE_SECONDS}', connect_timeout=1)"
                    ".ensure_connection(max_retries=0)")
         done = subprocess.run([sys.executable, "-c", program], cwd=TOP / "client/python", capture_output=True)

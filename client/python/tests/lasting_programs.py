@@ -29,7 +29,7 @@ IN_A_ROW = 20
 SHARED_ERROR = RuntimeError("the same again")
 client = fila.Client(timeout=PATIENCE_SECONDS)
 client.call(admin_pb2.CreateQueueRequest(queue=QUEUE, settings={"max_attempts": 1}))
-fila._handlers.END_SECONDS = fila._handlers.CLEAN_UP_SECONDS = 0.1
+fila._work._handlers.END_SECONDS = fila._work._handlers.CLEAN_UP_SECONDS = 0.1
 
 
 def stats():
@@ -164,7 +164,7 @@ def late_progress():
         task.progress(2)
         hang(task)
 
-    fila._progress.SEND_SECONDS, fila._progress.URGENT_SECONDS = 3600, 2
+    fila._work._progress.SEND_SECONDS, fila._work._progress.URGENT_SECONDS = 3600, 2
     receipt, = add(1, time_limit=4)
     with running(handle):
         wait_until("it has timed out", lambda: stats().dead)
@@ -173,12 +173,12 @@ def late_progress():
 
 def no_place(kind):
     """Two handlers are left behind, and the third keeps the only place."""
-    fila._handlers.LEFT_BEHIND_MOST = 1
+    fila._work._handlers.LEFT_BEHIND_MOST = 1
     add(PATIENCE_SECONDS)
     if kind == "coroutine":
         asyncio.run(fila.aio.Client().run(fila.worker(QUEUE)(ignore_everything)))
     else:
-        fila._watchdog.EXIT_SECONDS = 1
+        fila._work._watchdog.EXIT_SECONDS = 1
         with concurrent.futures.ThreadPoolExecutor(3) as pool:
             client.run(fila.worker(QUEUE)(lambda task: pool.submit(hang, task).result()))
 
@@ -188,10 +188,10 @@ def place_returns():
         begun.append(threading.Event())
         return task.text or begun[-1].wait()
 
-    begun, fila._handlers.LEFT_BEHIND_MOST = [], 0
+    begun, fila._work._handlers.LEFT_BEHIND_MOST = [], 0
     add(PATIENCE_SECONDS)
     thread = threading.Thread(target=client.run, args=[fila.worker(QUEUE)(handle)], kwargs={"stuck": None})
-    with unittest.mock.patch.object(fila._handlers.log, "error") as logged:
+    with unittest.mock.patch.object(fila._work._handlers.log, "error") as logged:
         thread.start()
         wait_until("a handler keeps its place", lambda: logged.called)
     client.call(admin_pb2.PurgeQueueRequest(queue=QUEUE))
@@ -214,7 +214,7 @@ def blocks(kind):
         await fila.aio.Client().run(fila.worker(QUEUE, lease=2 if kind == "gil" else 3600)(handlers[kind]), stuck=0.5)
 
     handlers = {"loop": loop, "executor": executor, "gil": lambda _: ctypes.PyDLL(None).sleep(3600)}
-    fila._watchdog.EXIT_SECONDS = 1
+    fila._work._watchdog.EXIT_SECONDS = 1
     add(PATIENCE_SECONDS)
     asyncio.run(main())
 
@@ -241,11 +241,11 @@ def breaks(kind):
     def start(thread, start=threading.Thread.start):
         return broken() if thread.name.startswith(f"fila-{QUEUE}") else start(thread)
 
-    def repeat(calls, request, *arguments, repeat=fila._calls.Calls._repeat, **options):
+    def repeat(calls, request, *arguments, repeat=fila._calls._calls.Calls._repeat, **options):
         return broken() if isinstance(request, failing) else repeat(calls, request, *arguments, **options)
 
     failing = {"ack": queue_pb2.AckRequest, "extension": queue_pb2.ExtendLeaseRequest}.get(kind, ())
-    fila._calls.Calls._repeat = repeat
+    fila._calls._calls.Calls._repeat = repeat
     if kind == "thread":
         threading.Thread.start = start
     add(1, time_limit=None)

@@ -23,9 +23,12 @@ sys.path.append(f"{sys.path[0]}/../../../tests")
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 
 import fila
-from fila import (_calls, _process, _roster, _route, _run, _settings, _settlement, _settler, _signals, _steps, _worker,
-                  errors, tasks)
-from fila._connection import Connection
+from fila import _settings, _worker, errors, tasks
+from fila._base import _steps
+from fila._calls import _calls
+from fila._net import _process, _roster, _route
+from fila._net._connection import Connection
+from fila._work import _run, _settlement, _settler, _signals
 from fila.rpc import error_details_pb2, status_pb2
 from fila.v1 import admin_pb2, cluster_pb2, queue_pb2, schedule_pb2
 from harness import main
@@ -60,7 +63,7 @@ class Cluster:
         self.answers = []  # statuses or responses for the next tries; then receipts
 
     def carry_out(self, steps):
-        with mock.patch("fila._clock.now", lambda: self.now):
+        with mock.patch("fila._base._clock.now", lambda: self.now):
             try:
                 step = next(steps)
                 while True:
@@ -272,7 +275,8 @@ class Calls(unittest.TestCase):
         receipt = {"receipt": {"task_id": "new", "duplicate": True}}
         self.cluster.answers = [status("UNAVAILABLE"), queue_pb2.EnqueueResponse(**receipt),
                                 status("UNAVAILABLE"), queue_pb2.EnqueueBatchResponse(results=[receipt])]
-        with mock.patch("fila._calls.new_id", lambda: "new"), mock.patch("fila._batches.new_id", lambda: "new"):
+        with mock.patch("fila._calls._calls.new_id", lambda: "new"), \
+                mock.patch("fila._calls._batches.new_id", lambda: "new"):
             receipts = [self.enqueue(), *self.cluster.carry_out(self.calls.enqueue_many("mail", ["x"]))]
         self.assertEqual(receipts, [fila.Receipt("mail", "new", duplicate=False)] * 2)
 
@@ -710,7 +714,7 @@ class Runs(unittest.IsolatedAsyncioTestCase):
     async def test_take_a_ctrl_c_that_arrives_twice_for_one(self):
         run = _run.Run(None, _calls.Calls(NODES, 30.0), [fila.worker("mail")(lambda task: None)], None, signals=False)
         for at, hurried in ((100.0, False), (100.01, False), (101.0, True), (101.01, True)):
-            with mock.patch("fila._clock.now", lambda at=at: at):
+            with mock.patch("fila._base._clock.now", lambda at=at: at):
                 run.on_signal(signal.SIGINT)
             await asyncio.sleep(0.01)
             self.assertEqual((run._stopping, run._shifts[0]._hurried), (True, hurried))

@@ -15,7 +15,7 @@ from harness.cluster import Cluster
 from celery_stage import Shop
 
 import fila
-from fila import _lookout, _roster
+from fila._net import _lookout, _roster
 
 
 class Replaced(unittest.TestCase):

@@ -12,7 +12,7 @@ from harness import PATIENCE_SECONDS
 from harness.cluster import Cluster, caller
 
 import fila.aio
-from fila import _settlement
+from fila._work import _settlement
 from fila.v1 import admin_pb2, queue_pb2
 
 TOKEN, PRODUCER_TOKEN = "token-of-an-operator", "token-of-a-producer"

@@ -106,7 +106,7 @@ class Package(unittest.TestCase):
         pip = (sys.executable, "-m", "pip", "--disable-pip-version-check")
         run(*pip, "wheel", "--no-index", "--no-build-isolation", "--no-deps", "--wheel-dir", self.folder, source)
         wheel, = self.folder.glob("fila-*.whl")
-        self.assertIn(f'VERSION = "{wheel.name.split("-")[1]}"', (PACKAGE / "fila/_worker_info.py").read_text())
+        self.assertIn(f'VERSION = "{wheel.name.split("-")[1]}"', (PACKAGE / "fila/_work/_worker_info.py").read_text())
         files = zipfile.ZipFile(wheel).namelist()
         for wanted in ("fila/py.typed", "fila/v1/queue_pb2.pyi", "fila/rpc/status_pb2.py",
                        "fila/django/management/commands/fila_worker.py"):

@@ -8,7 +8,9 @@ sys.path.extend([f"{sys.path[0]}/..", f"{sys.path[0]}/../../../tests"])
 
 from harness import TOP, main
 
-from fila import _credence, _policy, _settlement, errors
+from fila import errors
+from fila._net import _credence
+from fila._work import _policy, _settlement
 from fila.rpc import error_details_pb2, status_pb2
 from fila.v1 import cluster_pb2, queue_pb2
 

@@ -159,8 +159,8 @@ def node_is_down():
         down = fila.Client([f"127.0.0.1:{refusing.getsockname()[1]}"], timeout=0.5)
         with contextlib.suppress(fila.Unavailable):
             down.enqueue(QUEUE, "")
-        assert fila._connection.used
-        wait_until("all channels are closed", lambda: not any(map(is_open, list(fila._connection.CHANNELS))))
+        assert fila._net._connection.used
+        wait_until("all channels are closed", lambda: not any(map(is_open, list(fila._net._connection.CHANNELS))))
 
 
 def pool_in_handler():

@@ -12,7 +12,7 @@ from unittest import mock
 
 import fila
 import fila.testing
-from fila import _settlement
+from fila._work import _settlement
 from fila.v1 import admin_pb2, queue_pb2
 from harness import FILAD, PATIENCE_SECONDS
 

@@ -17,9 +17,9 @@ from harness.cluster import Cluster
 import fila.aio
 from fila._celery import leases, link, tickets
 from fila._celery.window import Window
-from fila._handlers import Starts
-from fila._policy import URGENT_SECONDS
-from fila._reserve import FIRST_QUIET_TASKS, Reserve
+from fila._work._handlers import Starts
+from fila._work._policy import URGENT_SECONDS
+from fila._work._reserve import FIRST_QUIET_TASKS, Reserve
 from fila.v1 import admin_pb2
 
 
@@ -114,7 +114,7 @@ class Workers(unittest.IsolatedAsyncioTestCase):
             leased.append(cluster.client.get_queue("pages").leased)
             return "x" * 1000
 
-        with mock.patch.multiple("fila._settler", ACK_BYTES=1000, UNSENT_BYTES_MOST=10_000):
+        with mock.patch.multiple("fila._work._settler", ACK_BYTES=1000, UNSENT_BYTES_MOST=10_000):
             async with fila.aio.Client(cluster.servers) as client:
                 run = asyncio.create_task(client.run(handle, signals=False, stuck=None))
                 await client.wait(last, 2 * PATIENCE_SECONDS)
@@ -124,7 +124,7 @@ class Workers(unittest.IsolatedAsyncioTestCase):
 
     def test_return_tasks_only_if_handlers_block_beyond_their_patience(self) -> None:
         for patience, step, late in (0.25, 0.1, 2), (6, 0.1, 0), (URGENT_SECONDS, 0.04, 0):
-            with mock.patch("fila._handlers._clock") as clock:
+            with mock.patch("fila._work._handlers._clock") as clock:
                 clock.now.side_effect = [step * number for number in range(5)]
                 starts = Starts(patience)
                 self.assertEqual(sum(starts.is_late() for _ in range(5)), late)

@@ -22,7 +22,7 @@ os.environ["FILAD"] = str(FILAD)
 
 import fila.testing
 from album_test import Album  # noqa: F401
-from fila import _calls, _set_calls
+from fila._calls import _calls, _set_calls
 from fila.v1 import queue_pb2, schedule_pb2
 
 PROGRAMS = os.environ | {"PYTHONPATH": str(TOP / "client/python"), "PYTHONDONTWRITEBYTECODE": "1"}

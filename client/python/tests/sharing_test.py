@@ -17,14 +17,15 @@ from harness import main, wait_until
 from harness.cluster import Cluster
 
 import fila.aio
-from fila import _sharing, errors
-from fila._steps import Answer, SharedTry
-from fila._wire import Wire
+from fila import errors
+from fila._base._steps import Answer, SharedTry
+from fila._net import _sharing
+from fila._net._wire import Wire
 from fila.v1 import queue_pb2
 
 
 def gathering_for(seconds: float) -> Any:
-    return mock.patch("fila._sharing.GATHER_SECONDS", seconds)
+    return mock.patch("fila._net._sharing.GATHER_SECONDS", seconds)
 
 
 class Rules(unittest.IsolatedAsyncioTestCase):

@@ -14,6 +14,8 @@ from typing import Any, Callable, Dict, List, Optional, Tuple
 from kombu import exceptions
 
 from fila import errors
+from fila._base._frames import is_readable
+from fila._base._ids import new_id
 from fila._celery import broadcast_lines, calls, channel, notices, revokes
 from fila._celery.broadcast_lines import Outbox, outboxes
 from fila._celery.broadcast_listener import Listener
@@ -22,8 +24,6 @@ from fila._celery.broadcast_roles import Role, Target, celery_role, learn_event_
 from fila._celery.channel import Consumer
 from fila._celery.link import log
 from fila._celery.message import TASK_ID, Raw, from_payload, to_payload
-from fila._frames import is_readable
-from fila._ids import new_id
 
 TAG = "broadcast:"  # begins a delivery tag; no queue's name has a colon
 CONTROL_FAILED = "remote control (inspect, control, revoke) has failed: "

@@ -24,14 +24,16 @@ import threading
 import time
 from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple
 
-from fila import _clock, _roster, _settings
+from fila import _settings
+from fila._base import _clock
+from fila._base._frames import frame, read_frames
+from fila._base._steps import Try
 from fila._celery import broadcast_parts, calls
 from fila._celery.broadcast_parts import CALL_MESSAGES, MESSAGE_BYTES_MOST, Outgoing
-from fila._connection import CLIENT_CLOSED, Connection
-from fila._frames import frame, read_frames
+from fila._net import _roster
+from fila._net._connection import CLIENT_CLOSED, Connection
+from fila._net._wire import KEEPALIVE_SECONDS, QUIET_SECONDS, WAITING
 from fila._settings import Settings
-from fila._steps import Try
-from fila._wire import KEEPALIVE_SECONDS, QUIET_SECONDS, WAITING
 from fila.client import Client
 from fila.errors import Error, Failure
 from fila.v1 import broadcast_pb2

@@ -10,12 +10,14 @@ import socket
 import threading
 from typing import Any, Callable, Dict, Optional, Tuple
 
-from fila import _clock, _process, _roster, _settings, errors
+from fila import _settings, errors
+from fila._base import _clock
+from fila._base._frames import Frame, frame, is_readable, read_frame
 from fila._celery import broadcast_jobs, spawn
 from fila._celery.broadcast_jobs import CALL, DONE, POST, PUBLISH
 from fila._celery.broadcast_parts import Outgoing
 from fila._celery.link import START_SECONDS
-from fila._frames import Frame, frame, is_readable, read_frame
+from fila._net import _process, _roster
 from fila._settings import Settings
 
 STALL_SECONDS = 5.0  # for a job to take or finish a frame

@@ -6,14 +6,15 @@ import itertools
 import math
 from typing import Any, Callable, List, Optional, Sequence, Set, Tuple
 
-from fila import _clock, errors
+from fila import errors
+from fila._base import _clock
+from fila._base._frames import is_readable
 from fila._celery import topic
 from fila._celery.broadcast_jobs import LISTEN, MESSAGE, MISSED, PROBLEM, READY
 from fila._celery.broadcast_lines import Line, no_job
 from fila._celery.broadcast_parts import short_key
 from fila._celery.broadcast_roles import Role, Target
 from fila._celery.link import START_SECONDS, log
-from fila._frames import is_readable
 
 PREFIXES_MOST = 16
 REPORT_SECONDS = 60.0  # at least, between two warnings about lost messages

@@ -9,9 +9,11 @@ import socket
 from typing import Any, Dict, List, Mapping, Optional, Tuple
 from urllib.parse import unquote
 
-from fila import _clock, _roster, _settings, errors
-from fila._names import queue_name as queue_name
-from fila._watchdog import STUCK_SECONDS
+from fila import _settings, errors
+from fila._base import _clock
+from fila._base._names import queue_name as queue_name
+from fila._net import _roster
+from fila._work._watchdog import STUCK_SECONDS
 
 SCHEME = "fila://"
 PORT = 50051

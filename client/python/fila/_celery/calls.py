@@ -8,10 +8,12 @@ from typing import Any, Iterator, Optional
 
 from kombu import exceptions
 
-from fila import _clock, _process, errors
+from fila import errors
+from fila._base import _clock
+from fila._base._steps import Pause, Steps
 from fila._celery import health, notices
 from fila._celery.broker import Broker
-from fila._steps import Pause, Steps
+from fila._net import _process
 from fila.client import Client
 from fila.v1 import cluster_pb2
 

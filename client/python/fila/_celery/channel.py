@@ -14,7 +14,10 @@ from celery.exceptions import WorkerShutdown, WorkerTerminate
 from kombu import exceptions
 from kombu.transport import virtual
 
-from fila import _clock, errors
+from fila import errors
+from fila._base import _clock
+from fila._base._frames import is_readable
+from fila._base._ids import new_id
 from fila._celery import broadcast_lines, calls, health, leftovers, link, notices, replies, revoke_keys, routes, tickets
 from fila._celery.broker import queue_name
 from fila._celery.leases import Lease, settlement
@@ -22,10 +25,8 @@ from fila._celery.link import Link, log
 from fila._celery.message import TASK_ID, Raw, from_payload, to_request
 from fila._celery.revoke_keys import Standing
 from fila._celery.routes import Arguments, Binding
-from fila._frames import is_readable
-from fila._ids import new_id
-from fila._stack_traces import stack_trace_of
-from fila._watchdog import exit_soon
+from fila._work._stack_traces import stack_trace_of
+from fila._work._watchdog import exit_soon
 from fila.tasks import duration
 from fila.v1 import admin_pb2, queue_pb2
 

@@ -20,12 +20,14 @@ from celery.exceptions import TaskRevokedError
 from celery.worker import state
 from celery.worker.request import Request
 
-from fila import _clock, _policy, errors
+from fila import errors
+from fila._base import _clock
 from fila._celery import slots
 from fila._celery.channel import Channel, lease_of
 from fila._celery.link import log
 from fila._celery.revoke_keys import CHECK_SECONDS, SINCE, Standing, ask, key_of
 from fila._celery.turns import ENDED, REVOKED, ChildTurn, Turn
+from fila._work import _policy
 
 CHECK_TASKS = 200
 RETRY_SECONDS = 0.5

@@ -14,8 +14,8 @@ import os
 import signal
 from typing import Awaitable, Callable
 
+from fila._base._frames import frame
 from fila._celery.link import STUCK, log
-from fila._frames import frame
 
 FAILED_STARTS_MOST = 10  # in a row
 TICK_SECONDS = 0.5  # time is counted in ticks, so a pause of both processes does not count

@@ -16,7 +16,10 @@ import random
 import socket
 from typing import Any, Callable, Dict, List, Set
 
-from fila import _clock, _policy, _roster, _settings, aio
+from fila import _settings, aio
+from fila._base import _clock
+from fila._base._frames import await_frame, frame
+from fila._base._ids import new_id
 from fila._celery import broadcast_jobs, health, leftovers, link, spawn
 from fila._celery.broker import Broker
 from fila._celery.leases import Lease, Leases, insist
@@ -24,9 +27,9 @@ from fila._celery.link import log
 from fila._celery.revoke_keys import CHECK_SECONDS, note_answer, question
 from fila._celery.tickets import now
 from fila._celery.window import Window
-from fila._frames import await_frame, frame
-from fila._ids import new_id
-from fila._worker_info import worker_info
+from fila._net import _roster
+from fila._work import _policy
+from fila._work._worker_info import worker_info
 from fila.errors import Error
 from fila.tasks import duration
 from fila.v1 import queue_pb2

@@ -9,11 +9,12 @@ import math
 import operator
 from typing import Any, Awaitable, Callable, Counter, DefaultDict, Iterable, Iterator, List, Optional, Set, Tuple
 
-from fila import _policy, aio
+from fila import aio
 from fila._celery.broker import Broker
 from fila._celery.link import ACK, FAIL, REJECT, REJECTED, REQUEUE, RETRY, SNOOZE, UNBEGUN, log
 from fila._celery.revoke_keys import Standing
 from fila._celery.tickets import Ticket, now
+from fila._work import _policy
 from fila._worker import USUAL_LEASE
 from fila.errors import Error, UpgradeNeeded
 from fila.tasks import duration

@@ -19,13 +19,15 @@ import logging
 import os
 import threading
 
-from fila import _clock, _roster, _settings
+from fila import _settings
+from fila._base import _clock
+from fila._base._child import EXIT_SECONDS
+from fila._base._frames import Frame, frame, read_frame
+from fila._base._ids import new_id
 from fila._celery import spawn
 from fila._celery.broker import Broker
-from fila._child import EXIT_SECONDS
-from fila._frames import Frame, frame, read_frame
-from fila._ids import new_id
-from fila._worker_info import host
+from fila._net import _roster
+from fila._work._worker_info import host
 
 CONSUME, CANCEL, PREFETCH, HOLD, SETTLE, CLOSE, TASK, LOG, WAKE, FLUSH, VOTERS, SLOTS, ONCE, BEAT, STUCK = range(15)
 ACK, REJECT, REQUEUE, UNBEGUN, SNOOZE = "ack", "reject", "requeue", "unbegun", "snooze"  # verdicts

@@ -11,9 +11,9 @@ from typing import Any, Dict, Tuple
 from celery.utils.time import maybe_iso8601, maybe_make_aware
 from kombu.utils import json
 
-from fila._arguments import SECONDS_MAX
+from fila._base._arguments import SECONDS_MAX
+from fila._base._ids import FIRST_REQUEST
 from fila._celery import notices
-from fila._ids import FIRST_REQUEST
 from fila.tasks import duration
 from fila.v1 import queue_pb2
 

@@ -15,8 +15,8 @@ from celery.utils.serialization import create_exception_cls, get_pickled_excepti
 from celery.worker import request, state, strategy
 
 from fila._celery import link, tickets
-from fila._reasons import raised_at
-from fila._stack_traces import as_stack_trace
+from fila._work._reasons import raised_at
+from fila._work._stack_traces import as_stack_trace
 
 _EXPECTED = exceptions.Ignore, exceptions.Retry
 _LOST = exceptions.WorkerLostError, SystemExit, KeyboardInterrupt

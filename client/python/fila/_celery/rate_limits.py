@@ -9,7 +9,7 @@ from __future__ import annotations
 import bisect
 from typing import Any, List, Tuple
 
-from fila import _clock
+from fila._base import _clock
 from fila._celery.leases import Lease
 
 WAIT_SHARE, LEAD_SHARE = 0.8, 0.5  # of its patience: how long a task waits for a token, and how early it goes back

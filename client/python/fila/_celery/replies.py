@@ -25,8 +25,9 @@ from celery.app.backends import BACKEND_ALIASES
 from celery.backends import rpc
 from kombu.common import oid_from
 
-from fila import _clock, errors
-from fila._arguments import SECONDS_MAX
+from fila import errors
+from fila._base import _clock
+from fila._base._arguments import SECONDS_MAX
 from fila._celery import calls, health
 from fila._celery.link import log
 from fila._celery.message import TTL_SECONDS_LEAST

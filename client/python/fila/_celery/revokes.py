@@ -8,7 +8,8 @@ from typing import Any, Callable, List, Mapping
 from kombu import exceptions, serialization
 from kombu.utils.functional import maybe_list
 
-from fila import _clock, errors
+from fila import errors
+from fila._base import _clock
 from fila._celery import broadcast_lines, notices
 from fila._celery.broker import Broker
 from fila._celery.message import Raw

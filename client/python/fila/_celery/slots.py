@@ -12,13 +12,13 @@ from celery.utils.time import maybe_make_aware
 from celery.worker import state
 from celery.worker.consumer import Tasks
 
-from fila import _policy
-from fila._arguments import SECONDS_MAX
+from fila._base._arguments import SECONDS_MAX
 from fila._celery.channel import Channel, lease_of
 from fila._celery.link import SNOOZE
 from fila._celery.outcomes import Outcomes
 from fila._celery.rate_limits import Parking
 from fila._celery.revoke_keys import celery_id_of
+from fila._work import _policy
 
 
 class Slots(bootsteps.StartStopStep):  # type: ignore[misc]

@@ -13,8 +13,8 @@ import threading
 import weakref
 from typing import Any, Callable, Dict, Optional, Tuple
 
+from fila._base._child import Child, check_platform
 from fila._celery import tickets
-from fila._child import Child, check_platform
 
 HAND_OVER_SECONDS = 5.0
 

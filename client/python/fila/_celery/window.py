@@ -8,11 +8,12 @@ import math
 from collections import deque
 from typing import Callable, Container, Deque, Dict, Iterable, List, Optional, Set, Tuple
 
-from fila import _clock, _policy
+from fila._base import _clock
+from fila._base._frames import frame
 from fila._celery import tickets
 from fila._celery.leases import ABANDON, Lease, Leases
 from fila._celery.link import CANCEL, REJECT, REQUEUE, TASK, UNBEGUN
-from fila._frames import frame
+from fila._work import _policy
 
 PACE_SECONDS = 0.1  # the reserve has as many tasks as the worker has settled in this time
 RESERVE_LEAST, RESERVE_MOST = 10, 500  # a worker that is too slow for the least gets none

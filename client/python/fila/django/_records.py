@@ -14,7 +14,7 @@ import re
 import secrets
 from typing import Any, Dict, Optional, Tuple
 
-from fila._settlement import RESULT_BYTES
+from fila._work._settlement import RESULT_BYTES
 
 Record = Dict[str, Any]
 

@@ -12,7 +12,7 @@ from typing import Any, List, NamedTuple, Optional
 from django.conf import settings
 from django.utils import timezone
 
-from fila._status_call import time_in
+from fila._calls._status_call import time_in
 from fila.django._api import base
 from fila.django._records import Record
 from fila.v1 import admin_pb2

@@ -15,9 +15,9 @@ from asgiref.sync import sync_to_async
 from django.db import connections
 from django.utils import timezone
 
-from fila._reasons import text_of
-from fila._stack_traces import stack_trace_of
-from fila._worker_info import worker_id
+from fila._work._reasons import text_of
+from fila._work._stack_traces import stack_trace_of
+from fila._work._worker_info import worker_id
 from fila.django import _declared, _records, _results
 from fila.django._api import base, exceptions, normalize_json, signals, tasks
 from fila.errors import Error, TaskFailed

@@ -6,7 +6,8 @@ from typing import Dict, List
 
 from django.core.exceptions import ImproperlyConfigured
 
-from fila import _handler_hooks, _waiting
+from fila._fixtures import _waiting
+from fila._work import _handler_hooks
 from fila._worker import Worker
 from fila.django import _outbox
 from fila.django._api import tasks

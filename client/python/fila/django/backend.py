@@ -13,8 +13,8 @@ from django.core.exceptions import ImproperlyConfigured
 from django.utils import timezone
 from django.utils.module_loading import autodiscover_modules, import_string
 
-from fila import _arguments
-from fila._names import queue_name
+from fila._base import _arguments
+from fila._base._names import queue_name
 from fila._worker import Worker, worker
 from fila.client import Client
 from fila.django import _declared, _records, _results, _running

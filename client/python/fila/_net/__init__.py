@@ -1,0 +1,1 @@
+"""Chooses the node to ask, and carries requests to it."""

@@ -1,0 +1,1 @@
+"""Runs workers: takes tasks, calls their handlers, and settles them."""

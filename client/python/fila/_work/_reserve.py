@@ -1,0 +1,92 @@
+"""The tasks that a worker has prefetched: how many it wants, and when they must go back. It has no clock of its own.
+
+The rule: the tasks of a dequeue begin by its deadline, or the whole reserve goes back, so tasks never overtake each
+other. To make returns rare, the reserve is no longer than the least patient of the recent tasks allows (_policy.py). So
+the worker also asks often enough to use up a rate. client/cpp/work/short_reserve.h has the same rule.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import deque
+from typing import Callable, Deque, List, Optional, Sequence, Tuple
+
+from fila._work import _policy
+from fila._worker import Worker
+from fila.tasks import Task
+
+TASKS_MOST = 500
+WORK_SECONDS = 0.05  # an automatic reserve lasts about this long
+FAST_SECONDS = 0.025  # handlers that take longer get none
+# A task's patience counts until this many more patient ones have come in a row. The number doubles each time.
+# Otherwise, a task that comes rarely could meet a long reserve every time, and never begin.
+FIRST_QUIET_TASKS = 1000
+
+
+class Reserve:
+    """Has the size `prefetch`, or else grows only while handlers are fast and the queue has a backlog."""
+
+    def __init__(self, worker: Worker) -> None:
+        self.patience = math.inf  # the least of the recent tasks
+        self._worker = worker
+        self._tasks: Deque[Tuple[Task, float]] = deque()  # with their deadlines, which rise
+        self._handler_seconds: Optional[float] = None  # moving averages
+        self._slot_seconds: Optional[float] = None
+        self._backlog = 0  # a guess from the last dequeue
+        self._quiet_tasks = FIRST_QUIET_TASKS
+        self._tasks_left = 0  # until that patience no longer counts
+        self._awaits_slot = False  # prefetching is of no use until a slot is free
+
+    def __len__(self) -> int:
+        return len(self._tasks)
+
+    @property
+    def deadline(self) -> float:
+        return self._tasks[0][1] if self._tasks else math.inf
+
+    def wanted(self, running: int) -> Tuple[int, int]:
+        """The next dequeue's max_tasks and prefetch."""
+        slots, size, in_hand = self._worker.concurrency, self._worker.prefetch, running + len(self._tasks)
+        if self._awaits_slot and in_hand >= slots:
+            return 0, 0
+        if not size and self._worker.automatic_reserve and (self._handler_seconds or 0) <= FAST_SECONDS:
+            size = min(TASKS_MOST, self._backlog, _policy.reserve_for(WORK_SECONDS, slots, self._handler_seconds))
+        size = _policy.reserve_within(self.patience, size, slots, self._slot_seconds)
+        return _policy.tasks_wanted(slots, in_hand, size)
+
+    def add(self, tasks: Sequence[Task], wanted: int, patience: float, now: float) -> float:
+        """The answer to a dequeue for so many tasks, with the least patience among them. Returns their deadline."""
+        self._backlog = max(self._backlog, 4 * wanted) if len(tasks) == wanted else 4 * len(tasks)
+        self._awaits_slot = not tasks or tasks[-1].last_attempt
+        self._tasks_left -= len(tasks)
+        if patience <= self.patience or self._tasks_left <= 0:
+            self._quiet_tasks *= 2 if patience > self.patience else 1
+            self.patience, self._tasks_left = patience, self._quiet_tasks
+        deadline = now + _policy.wait_seconds(patience, self._worker.prefetch)
+        if self._tasks and self._tasks[-1][1] > deadline:
+            self._tasks = deque((task, min(own, deadline)) for task, own in self._tasks)
+        self._tasks.extend((task, deadline) for task in tasks)
+        return deadline
+
+    def next(self) -> Task:
+        return self._tasks.popleft()[0]
+
+    def handled(self, handler_seconds: float, slot_seconds: float) -> None:
+        """A task holds its slot for longer than its handler runs, because the worker's own work shares the GIL."""
+        self._handler_seconds = _average(self._handler_seconds, handler_seconds)
+        self._slot_seconds = _average(self._slot_seconds, slot_seconds)
+
+    def remove(self, unwanted: Callable[[Task], bool]) -> List[Task]:
+        removed = [task for task, _ in self._tasks if unwanted(task)]
+        self._tasks = deque(each for each in self._tasks if not unwanted(each[0]))
+        return removed
+
+    def clear(self) -> List[Task]:
+        """For a reserve that goes back. It also forgets how fast the handlers were."""
+        self._handler_seconds = self._slot_seconds = None
+        self._backlog, self._awaits_slot = 0, True
+        return self.remove(lambda _: True)
+
+
+def _average(so_far: Optional[float], seconds: float) -> float:
+    return seconds if so_far is None else so_far + (seconds - so_far) / 16
