@@ -9,8 +9,8 @@ from zoneinfo import ZoneInfo
 
 from fila import _settings
 from fila._base import _clock
-from fila._base._reports import await_report
 from fila._base._steps import Answer, Outcome, Pause, SharedTry, Steps
+from fila._base._thread_waits import await_report
 from fila._calls import _calls, _enqueue_hooks, _queue_calls, _status_call
 from fila._net import _sharing
 from fila._work import _run
@@ -24,7 +24,7 @@ from fila.status import TaskStatus
 from fila.tasks import Label, NewTask, Receipt, Result, Seconds
 
 # Last, so that their hooks run first before a fork: one can wait, and those of _work block signals and hold a lock.
-from fila._net._lookout import Lookout
+from fila._net._member_refresher import Lookout
 from fila._net._process import ProcessWire
 
 T = TypeVar("T")

@@ -13,7 +13,7 @@ from fila import _settings, aio
 from fila._base._steps import Answer, Pause, SharedTry, Steps
 from fila._calls import _calls, _enqueue_hooks, _queue_calls, _status_call
 from fila._net import _sharing
-from fila._net._lookout import Lookout
+from fila._net._member_refresher import Lookout
 from fila._net._process import ProcessWire
 from fila._work._watchdog import STUCK_SECONDS
 from fila.errors import Failure

@@ -25,7 +25,7 @@ from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple, Union
 
 from fila._base import _clock
 from fila._calls import _enqueue_hooks
-from fila._fixtures import _throwaway, _waiting
+from fila._fixtures import _node_process, _waiting_tasks
 from fila._work import _handler_hooks
 from fila._worker import Worker, worker_of
 from fila.client import Client
@@ -34,7 +34,7 @@ from fila.hooks import Hook
 from fila.tasks import NewTask, _Body
 from fila.v1 import admin_pb2, cluster_pb2
 
-PATIENCE_SECONDS = _throwaway.PATIENCE_SECONDS
+PATIENCE_SECONDS = _node_process.PATIENCE_SECONDS
 STARTS_MOST = 5  # another program can take a port between our check and the node's start
 PORTS = range(20000, 32000)  # below those that the kernel gives to outgoing connections
 IDS_IN_DOCKER = range(1000, 1_000_000)  # a random one shows that the node at Docker's port is ours
@@ -70,7 +70,7 @@ class Cluster:
         self._command = [program, *flags]
         self._nodes = range(1, nodes + 1)
         self._owner = os.getpid()
-        self._processes: Dict[int, _throwaway.Process] = {}
+        self._processes: Dict[int, _node_process.Process] = {}
         self._id_in_docker = 0
         self._begin()
 
@@ -96,8 +96,8 @@ class Cluster:
     def enqueued(self, queue: str) -> List[EnqueuedTask]:
         """The queue's ready, delayed and running tasks, in the order in which they were added. It changes nothing."""
         self._check_running()
-        _waiting.send_held()
-        return [_enqueued_task(listed) for listed in _waiting.unfinished(self.client, queue)]
+        _waiting_tasks.send_held()
+        return [_enqueued_task(listed) for listed in _waiting_tasks.unfinished(self.client, queue)]
 
     def run_tasks(self, *workers: Callable[..., object], delayed: bool = False, hooks: Sequence[Hook] = ()) -> int:
         """Runs the ready tasks of these workers in the calling thread, one at a time, and also those that they add.
@@ -114,13 +114,13 @@ class Cluster:
             raise TypeError("run_tasks() takes functions that are decorated with @fila.worker(QUEUE)")
         self._check_running()
         for worker in found if delayed else ():
-            _waiting.end_delays(self.client, worker.queue)
-        return _waiting.run_ready(self.client, found)
+            _waiting_tasks.end_delays(self.client, worker.queue)
+        return _waiting_tasks.run_ready(self.client, found)
 
     def clear(self) -> None:
         """Deletes all schedules and sets, and all queues with their tasks and settings. For tests that share nodes."""
         self._check_running()
-        _waiting.send_held()
+        _waiting_tasks.send_held()
         for schedule in self.client.list_schedules():
             self.client.delete_schedule(schedule.name)
         for each in self.client.list_sets():
@@ -142,7 +142,7 @@ class Cluster:
         self._need_filad("restart()")
         if node not in self._nodes or node in self._processes:
             raise ValueError(f"node {node!r} was not killed")
-        self._processes[node] = _throwaway.start_here([*self._command, *self._place(node)], self._folder)
+        self._processes[node] = _node_process.start_here([*self._command, *self._place(node)], self._folder)
 
     def close(self) -> None:
         """Ends the nodes and deletes their data. Can be repeated."""
@@ -180,7 +180,7 @@ class Cluster:
     def _start_in_docker(self) -> List[int]:
         self._id_in_docker = random.SystemRandom().choice(IDS_IN_DOCKER)
         command = [*self._command, "--id", str(self._id_in_docker)]
-        self._processes[1], ports = _throwaway.start_in_docker(command, self._image)
+        self._processes[1], ports = _node_process.start_in_docker(command, self._image)
         return ports
 
     def _end_nodes(self) -> None:

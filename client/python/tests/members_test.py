@@ -15,7 +15,7 @@ from harness.cluster import Cluster
 from celery_stage import Shop
 
 import fila
-from fila._net import _lookout, _roster
+from fila._net import _member_refresher, _roster
 
 
 class Replaced(unittest.TestCase):
@@ -46,7 +46,7 @@ class Replaced(unittest.TestCase):
 class Lookouts(unittest.TestCase):
     def setUp(self) -> None:
         self.servers = self.enterContext(Cluster((1,))).servers
-        self.enterContext(mock.patch.object(_lookout, "REFRESH_SECONDS", 0.01))
+        self.enterContext(mock.patch.object(_member_refresher, "REFRESH_SECONDS", 0.01))
 
     def test_end_with_their_clients(self) -> None:
         def thread_of(client: fila.Client) -> int:

@@ -9,7 +9,7 @@ sys.path.extend([f"{sys.path[0]}/..", f"{sys.path[0]}/../../../tests"])
 from harness import TOP, main
 
 from fila import errors
-from fila._net import _credence
+from fila._net import _node_ranking
 from fila._work import _policy, _settlement
 from fila.rpc import error_details_pb2, status_pb2
 from fila.v1 import cluster_pb2, queue_pb2
@@ -57,7 +57,7 @@ class Policy(unittest.TestCase):
     def test_of_choosing_a_node(self):
         for row in rows("nodes"):
             one, other = answer_of(row[0]), answer_of(row[2])
-            self.assertEqual((_credence.outranks(one, other), _credence.outranks(other, one)),
+            self.assertEqual((_node_ranking.outranks(one, other), _node_ranking.outranks(other, one)),
                              (row[1] == ">", False), row)
 
 

@@ -19,7 +19,7 @@ from fila._celery import leases, link, tickets
 from fila._celery.window import Window
 from fila._work._handlers import Starts
 from fila._work._policy import URGENT_SECONDS
-from fila._work._reserve import FIRST_QUIET_TASKS, Reserve
+from fila._work._prefetch_buffer import FIRST_QUIET_TASKS, Reserve
 from fila.v1 import admin_pb2
 
 

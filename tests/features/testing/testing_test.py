@@ -226,7 +226,7 @@ def the_languages_start_a_node_alike() -> None:
                  for name in ("lifeline", "docker_?run", "docker_?advice")]
         return ["".join(json.loads(line.strip(" +")) for line in each[1].splitlines()) for each in found]
 
-    assert (texts("python/fila/_fixtures/_throwaway.py") == texts("go/filatest/process.go")
+    assert (texts("python/fila/_fixtures/_node_process.py") == texts("go/filatest/process.go")
             == texts("typescript/src/throwaway.ts"))
 
 

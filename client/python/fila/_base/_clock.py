@@ -11,8 +11,8 @@ import threading
 import time
 from typing import Callable
 
-from fila._base._reports import await_report
 from fila._base._steps import Cancel
+from fila._base._thread_waits import await_report
 
 _CLOCK_REALTIME_COARSE = 5  # of Linux
 

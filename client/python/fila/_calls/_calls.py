@@ -15,8 +15,8 @@ from fila._base import _arguments, _clock
 from fila._base._ids import FIRST_REQUEST, new_id
 from fila._base._steps import LARGE_BYTES, Answer, Pause, SharedTry, Steps, Try, method_of
 from fila._calls import _enqueue_hooks
-from fila._calls._across import OWN_QUEUES, Across
 from fila._calls._batches import Batches, BatchSize
+from fila._calls._enqueue_across import OWN_QUEUES, Across
 from fila._calls._member_changes import note_seen_voters
 from fila._calls._schedule_calls import ScheduleCalls
 from fila._calls._set_calls import SetCalls

@@ -11,7 +11,7 @@ from urllib.parse import unquote
 
 from fila import _settings, errors
 from fila._base import _clock
-from fila._base._names import queue_name as queue_name
+from fila._base._queue_names import queue_name as queue_name
 from fila._net import _roster
 from fila._work._watchdog import STUCK_SECONDS
 

@@ -10,8 +10,8 @@ import socket
 import threading
 from typing import List, Optional
 
-from fila._base._reports import block_for_report, may_be_in_greenlet
 from fila._base._steps import Cancel, Outcome, Report, Try
+from fila._base._thread_waits import block_for_report, may_be_in_greenlet
 from fila._base._threads import threads_are_real
 from fila._net import _connection
 from fila._net._relay import Helper

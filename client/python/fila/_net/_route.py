@@ -2,7 +2,7 @@
 
 An address that a node advertises can mean something else here, for example behind a tunnel. So it is used only if the
 node there reports the same cluster id. Otherwise calls go to a given address, whose node forwards them. A node
-that does not vote is the last choice. If the given addresses disagree, _credence says which one to believe.
+that does not vote is the last choice. If the given addresses disagree, _node_ranking says which one to believe.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Callable, Dict, Iterator, List, Optional, Sequence, Set, Tupl
 from fila._base import _clock
 from fila._base._steps import Knock, Pause, Steps, Try
 from fila._net import _roster
-from fila._net._credence import is_conclusive, most_credible, outranks, wait_after
+from fila._net._node_ranking import is_conclusive, most_credible, outranks, wait_after
 from fila._net._roster import Roster, Status
 from fila.errors import Failure, no_answer, wrong_cluster
 from fila.v1 import cluster_pb2

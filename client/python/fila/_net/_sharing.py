@@ -20,8 +20,8 @@ import threading
 from typing import Callable, Dict, List, Optional, Tuple
 
 from fila._base import _clock
-from fila._base._reports import Alarm, await_report, block_for_report
 from fila._base._steps import Answer, Cancel, Outcome, SharedTry, Try
+from fila._base._thread_waits import Alarm, await_report, block_for_report
 from fila._net._wire import Wire, rest_of
 from fila.errors import Failure, Unavailable
 from fila.v1 import queue_pb2

@@ -19,8 +19,8 @@ import threading
 from typing import Callable, Dict, Iterator, List, Optional, Tuple
 
 from fila._base import _clock
-from fila._base._reports import block_thread
 from fila._base._steps import LARGE_BYTES, Answer, Cancel, Knock, Outcome, Report, SharedTry, Try
+from fila._base._thread_waits import block_thread
 from fila._net._connection import CLIENT_CLOSED, Connection
 from fila._settings import Settings
 from fila.errors import Failure, no_answer, wrong_cluster

@@ -21,8 +21,8 @@ from fila._base._ids import new_id
 from fila._calls import _calls
 from fila._work import _checkpoints, _databases, _handler_hooks, _policy, _signals
 from fila._work._handlers import UNBEGUN, Attempt, Handlers, Starts, forget_traceback, keeps_place
+from fila._work._prefetch_buffer import Reserve
 from fila._work._progress import Reporter
-from fila._work._reserve import Reserve
 from fila._work._settlement import (Settlement, after_failure, after_success, lease_of, lease_with_progress, returned,
                                     task_of)
 from fila._work._settler import CALL_LEASES, CALL_SECONDS, CarryOut, Settler, logged

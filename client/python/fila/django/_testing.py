@@ -6,7 +6,7 @@ from typing import Dict, List
 
 from django.core.exceptions import ImproperlyConfigured
 
-from fila._fixtures import _waiting
+from fila._fixtures import _waiting_tasks
 from fila._work import _handler_hooks
 from fila._worker import Worker
 from fila.django import _outbox
@@ -25,13 +25,13 @@ def check_settings() -> None:
 def redirect(servers: str) -> Dict[str, str]:
     """It also holds while a test overrides the setting TASKS. Returns what restore() needs."""
     test_options.append({**_NO_FILES, "SERVERS": servers})
-    _waiting.senders.append(_outbox.send_held)
+    _waiting_tasks.senders.append(_outbox.send_held)
     return test_options[-1]
 
 
 def restore(options: Dict[str, str]) -> None:
     test_options.remove(options)
-    _waiting.senders.remove(_outbox.send_held)
+    _waiting_tasks.senders.remove(_outbox.send_held)
     for key in [key for key in _shared if repr(options["SERVERS"]) in key]:
         _shared.pop(key).client.close()  # or it would go on looking for the nodes
 

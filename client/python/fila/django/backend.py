@@ -14,7 +14,7 @@ from django.utils import timezone
 from django.utils.module_loading import autodiscover_modules, import_string
 
 from fila._base import _arguments
-from fila._base._names import queue_name
+from fila._base._queue_names import queue_name
 from fila._worker import Worker, worker
 from fila.client import Client
 from fila.django import _declared, _records, _results, _running
