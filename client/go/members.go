@@ -11,10 +11,10 @@ import (
 // This file decides which cluster is meant, and which addresses belong to it. No call waits for that, except for
 // the first comparison of the given addresses.
 const (
-	refreshEvery  = 5 * time.Second // also while idle: all nodes could be replaced before the next call
-	rollCallMax   = 3 * time.Second // for a voter to show that its cluster still runs
-	rollCallPause = 200 * time.Millisecond
-	nodesMax      = 64 // further voters are ignored
+	refreshEvery   = 5 * time.Second // also while idle: all nodes could be replaced before the next call
+	voterPollMax   = 3 * time.Second // for a voter to show that its cluster still runs
+	voterPollPause = 200 * time.Millisecond
+	nodesMax       = 64 // further voters are ignored
 )
 
 func askStatus(ctx context.Context, l *link, timeout time.Duration) (*clusterStatus, error) {
@@ -66,7 +66,7 @@ func (c *cluster) follow(n *node, answer *clusterStatus) {
 		return other != n && (serves || suspect && known.keeps(other.answer, answer))
 	})
 	c.mutex.Unlock()
-	if known.owns(answer) || inUse || suspect && c.callRoll(known, nodes, answer) {
+	if known.owns(answer) || inUse || suspect && c.pollVoters(known, nodes, answer) {
 		return
 	}
 	c.mutex.Lock()
@@ -76,9 +76,10 @@ func (c *cluster) follow(n *node, answer *clusterStatus) {
 	}
 }
 
-// callRoll reports whether a voter keeps the client from following rival, by an answer to these questions or to others.
-func (c *cluster) callRoll(known roster, nodes []*node, rival *clusterStatus) bool {
-	ctx, cancel := context.WithTimeout(c.open, rollCallMax)
+// pollVoters reports whether a voter keeps the client from following rival, by an answer to these questions or to
+// others.
+func (c *cluster) pollVoters(known roster, nodes []*node, rival *clusterStatus) bool {
+	ctx, cancel := context.WithTimeout(c.open, voterPollMax)
 	defer cancel()
 	before := c.lastFromVoter.Load()
 	isFinal := func(answer *clusterStatus) bool { return !known.fromVoter(answer) || known.keeps(answer, rival) }
@@ -100,10 +101,10 @@ func (c *cluster) callRoll(known roster, nodes []*node, rival *clusterStatus) bo
 func (c *cluster) askUntilAnswered(ctx context.Context, address string, isFinal func(*clusterStatus) bool) (answer *clusterStatus) {
 	for {
 		if l, err := newLink(address, c.security); err == nil {
-			answer, _ = askStatus(ctx, l, rollCallMax)
+			answer, _ = askStatus(ctx, l, voterPollMax)
 			l.Close()
 		}
-		if answer != nil && isFinal(answer) || sleep(ctx, rollCallPause) != nil {
+		if answer != nil && isFinal(answer) || sleep(ctx, voterPollPause) != nil {
 			return answer
 		}
 	}

@@ -26,7 +26,7 @@ func (v *returningVoter) GetClusterStatus(context.Context, *filapb.GetClusterSta
 	return &clusterStatus{ClusterId: "ours", NodeId: 2}, nil
 }
 
-func TestARollCallOutlastsAFailedQuestion(t *testing.T) {
+func TestAPollOfVotersOutlastsAFailedQuestion(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -36,7 +36,7 @@ func TestARollCallOutlastsAFailedQuestion(t *testing.T) {
 	go server.Serve(listener)
 	defer server.Stop()
 	c := cluster{security: &security{}, open: t.Context()}
-	if !c.callRoll(roster{clusterID: "ours", voters: map[uint32]string{2: address}}, []*node{{address: address}}, &clusterStatus{}) {
+	if !c.pollVoters(roster{clusterID: "ours", voters: map[uint32]string{2: address}}, []*node{{address: address}}, &clusterStatus{}) {
 		t.Error("the cluster counts as gone")
 	}
 }

@@ -24,7 +24,7 @@ from fila.status import TaskStatus
 from fila.tasks import Label, NewTask, Receipt, Result, Seconds
 
 # Last, so that their hooks run first before a fork: one can wait, and those of _work block signals and hold a lock.
-from fila._net._member_refresher import Lookout
+from fila._net._member_refresher import MemberRefresher
 from fila._net._process import ProcessWire
 
 T = TypeVar("T")
@@ -49,7 +49,7 @@ class Client:
         self._settings = settings
         self._calls = _calls.Calls(settings.servers, settings.timeout, hooks, settings.may_call)
         self._wire = ProcessWire(settings)
-        self._lookout = Lookout(self._calls._route, self._wire)
+        self._member_refresher = MemberRefresher(self._calls._route, self._wire)
         self._runs: Set[_run.Run] = set()
 
     async def enqueue(self, queue: str, payload: object, *, id: Label = "", headers: Optional[Mapping[str, str]] = None,
@@ -164,7 +164,7 @@ class Client:
 
     async def close(self) -> None:
         """Closes the connections."""
-        self._lookout.stop()
+        self._member_refresher.stop()
         self._wire.close()
 
     async def __aenter__(self) -> Client:
@@ -180,7 +180,7 @@ class Client:
         self._begin(*state)
 
     async def _carry_out(self, steps: Steps[T]) -> T:
-        self._lookout.start()
+        self._member_refresher.start()
         try:
             step = next(steps)
             while True:

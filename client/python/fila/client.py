@@ -13,7 +13,7 @@ from fila import _settings, aio
 from fila._base._steps import Answer, Pause, SharedTry, Steps
 from fila._calls import _calls, _enqueue_hooks, _queue_calls, _status_call
 from fila._net import _sharing
-from fila._net._member_refresher import Lookout
+from fila._net._member_refresher import MemberRefresher
 from fila._net._process import ProcessWire
 from fila._work._watchdog import STUCK_SECONDS
 from fila.errors import Failure
@@ -47,7 +47,7 @@ class Client:
         self._settings = settings
         self._calls = _calls.Calls(settings.servers, settings.timeout, hooks, settings.may_call)
         self._wire = ProcessWire(settings)
-        self._lookout = Lookout(self._calls._route, self._wire)
+        self._member_refresher = MemberRefresher(self._calls._route, self._wire)
         self._workers: List[aio.Client] = []
 
     def enqueue(self, queue: str, payload: object, *, id: Label = "", headers: Optional[Mapping[str, str]] = None,
@@ -201,7 +201,7 @@ class Client:
 
     def close(self) -> None:
         """Closes the connections. The next call opens new ones."""
-        self._lookout.stop()
+        self._member_refresher.stop()
         self._wire.close()
 
     def __enter__(self) -> Client:
@@ -217,7 +217,7 @@ class Client:
         self._begin(*state)
 
     def _carry_out(self, steps: Steps[T]) -> T:
-        self._lookout.start()
+        self._member_refresher.start()
         try:
             step = next(steps)
             while True:

@@ -283,12 +283,12 @@ class NoLeader(unittest.TestCase):
         wire, outcomes = _wire.GrpcWire(_settings.Settings.of(cluster.servers, 30, "", "", "", "")), []
         self.addCleanup(wire.close)
         began = time.monotonic()
-        with mock.patch.object(wire, "_knock", wraps=wire._knock) as knock:
+        with mock.patch.object(wire, "_probe", wraps=wire._probe) as probe:
             for node in 1, 2:
                 wire.start(_steps.Try(cluster.address(node), admin_pb2.ListQueuesRequest(), 60), outcomes.append)
 
             def questions():
-                return [call.args[0].address for call in list(knock.call_args_list)].count(cluster.address(1))
+                return [call.args[0].address for call in list(probe.call_args_list)].count(cluster.address(1))
 
             wait_until("node 1 was asked four times", lambda: questions() >= 4)
             self.assertLessEqual(questions(), time.monotonic() - began + 1)

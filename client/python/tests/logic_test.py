@@ -616,7 +616,7 @@ class Workers(unittest.TestCase):
 
     def test_keep_a_reserve_only_while_handlers_are_fast_and_tasks_plenty(self):
         def size(seconds, got, **options):
-            reserve = _run.Reserve(fila.worker("mail", concurrency=8, **options)(print))
+            reserve = _run.PrefetchBuffer(fila.worker("mail", concurrency=8, **options)(print))
             reserve.handled(seconds, seconds)
             reserve.add([self.task] * got, 200, float("inf"), 0.0)
             reserve.remove(lambda _: True)

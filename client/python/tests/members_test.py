@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What only Python needs when nodes are replaced: Celery's processes, and the lookout's thread. Needs a build."""
+"""What only Python needs when nodes are replaced: Celery's processes, and the refresher's thread. Needs a build."""
 
 import _thread
 import os
@@ -43,7 +43,7 @@ class Replaced(unittest.TestCase):
         self.assertTrue(shop.app.control.ping(limit=1, timeout=PATIENCE_SECONDS))
 
 
-class Lookouts(unittest.TestCase):
+class MemberRefreshers(unittest.TestCase):
     def setUp(self) -> None:
         self.servers = self.enterContext(Cluster((1,))).servers
         self.enterContext(mock.patch.object(_member_refresher, "REFRESH_SECONDS", 0.01))
@@ -53,7 +53,7 @@ class Lookouts(unittest.TestCase):
             threads: list[int] = []
             with mock.patch.object(client._calls._route, "refreshed", lambda *_: threads.append(_thread.get_ident())):
                 client.enqueue("mail", "x")
-                return int(wait_until("the lookout has asked", lambda: threads)[0])
+                return int(wait_until("the refresher has asked", lambda: threads)[0])
 
         with fila.Client(self.servers) as closed:
             thread = thread_of(closed)

@@ -34,7 +34,7 @@ class Policy(unittest.TestCase):
                                         time_limit={"seconds": int(limit)} if int(limit) else None)
             self.assertEqual(_policy.wait_seconds(_policy.patience(task), int(prefetch)), int(wait) / 1000, task)
         for patience, slots, microseconds, tasks in rows("short_reserves", int):
-            self.assertEqual(_policy.reserve_within(patience / 1000, 1000, slots, microseconds / 1e6 or None), tasks)
+            self.assertEqual(_policy.prefetch_within(patience / 1000, 1000, slots, microseconds / 1e6 or None), tasks)
         for row in rows("dequeues", int):
             self.assertEqual([*_policy.tasks_wanted(*row[:3])], row[3:], row)
 

@@ -19,13 +19,13 @@ from fila._celery import leases, link, tickets
 from fila._celery.window import Window
 from fila._work._handlers import Starts
 from fila._work._policy import URGENT_SECONDS
-from fila._work._prefetch_buffer import FIRST_QUIET_TASKS, Reserve
+from fila._work._prefetch_buffer import FIRST_QUIET_TASKS, PrefetchBuffer
 from fila.v1 import admin_pb2
 
 
 class Rule(unittest.TestCase):
     def setUp(self) -> None:
-        self.reserve = Reserve(fila.Worker(print, "mail", concurrency=8, prefetch=500))
+        self.reserve = PrefetchBuffer(fila.Worker(print, "mail", concurrency=8, prefetch=500))
 
     def size_after(self, count: int, patience: float, last_attempt: bool = False) -> int:
         """With all slots busy, once these tasks have begun."""

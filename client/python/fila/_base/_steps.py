@@ -28,8 +28,8 @@ class SharedTry(Try):
     """Adds a small task, which can travel with those of other callers."""
 
 
-class Knock(Try):
-    """Ask the node for the cluster's status. The question outlives the timeout, and the next Knock gets its answer. So
+class Probe(Try):
+    """Ask the node for the cluster's status. The question outlives the timeout, and the next Probe gets its answer. So
     short timeouts find a near node at once, and a far one all the same."""
 
 

@@ -15,8 +15,8 @@ from fila._celery.leases import ABANDON, Lease, Leases
 from fila._celery.link import CANCEL, REJECT, REQUEUE, TASK, UNBEGUN
 from fila._work import _policy
 
-PACE_SECONDS = 0.1  # the reserve has as many tasks as the worker has settled in this time
-RESERVE_LEAST, RESERVE_MOST = 10, 500  # a worker that is too slow for the least gets none
+PACE_SECONDS = 0.1  # the prefetch buffer has as many tasks as the worker has settled in this time
+PREFETCH_LEAST, PREFETCH_MOST = 10, 500  # a worker that is too slow for the least gets none
 HISTORY_TASKS = 2000  # that show how quick tasks are
 # A free slot has this share of a task's time limit to start it. With less, a slow machine might never start one.
 START_SHARE, START_SECONDS_LEAST, START_SECONDS_MOST = 0.1, 0.25, 5.0
@@ -26,7 +26,8 @@ class Window:
     """A task that has not begun within its patience goes back, so the worker takes only what it can start in time.
 
     Celery never has more tasks than its prefetch limit, which covers all queues. But taking a task costs a write to the
-    replicated log, so while tasks are short, a reserve waits here. A program that uses kombu alone reports no slots.
+    replicated log, so while tasks are short, some wait here in a prefetch buffer. A program that uses kombu alone
+    reports no slots.
     """
 
     def __init__(self, leases: Leases, write: Callable[[bytes], None]) -> None:
@@ -38,7 +39,7 @@ class Window:
         self._tickets = tickets.Tickets()
         self._limit = tickets.TICKETS_MOST
         self._credit, self._slots, self._sent = math.inf, 0, 0  # see link.py
-        self._reserve: Deque[Tuple[Lease, bytes]] = deque()
+        self._prefetch_buffer: Deque[Tuple[Lease, bytes]] = deque()
         # A second clock runs only as fast as the slots are busy, so that slow dequeues don't look like slow tasks.
         self._worked, self._busy_share, self._ticked_at = 0.0, 0.0, 0.0
         self._settled_at: List[float] = []
@@ -83,23 +84,23 @@ class Window:
         known, until = self._patience.get(queue, (math.inf, 0))
         # An empty queue may only be waiting for its rate. That matters if the others would fill the worker for long.
         if needs_slot or least <= known or self._sent >= until or (not tasks and self._pace()):
-            window = len(self._reserve) + len(tasks) + min(self._limit, RESERVE_MOST) + self._pace()
+            window = len(self._prefetch_buffer) + len(tasks) + min(self._limit, PREFETCH_MOST) + self._pace()
             self._patience[queue] = 0.0 if needs_slot else least, self._sent + window
-        # Half the least pace keeps a reserve that was asked for. Otherwise a worker near the least would return many
-        # tasks, often from the same queue.
-        pace = self._pace(RESERVE_LEAST // 2 if self._asked_pace.pop(queue, 0) else RESERVE_LEAST)
+        # Half the least pace keeps a prefetch buffer that was asked for. Otherwise a worker near the least would
+        # return many tasks, often from the same queue.
+        pace = self._pace(PREFETCH_LEAST // 2 if self._asked_pace.pop(queue, 0) else PREFETCH_LEAST)
         if self._free() + pace <= 0 or queue in self.overtaken:
             return self.give_back(lease for lease, _ in tasks)
         for lease, _ in tasks:
             lease.taken_at = _clock.now()
-        self._reserve.extend(tasks)
+        self._prefetch_buffer.extend(tasks)
         self._deliver()
         self._look_in(_policy.wait_seconds(least, prefetch=0))
 
     def shed(self, unwanted: Callable[[Lease], bool]) -> None:
-        """Gives back these tasks of the reserve."""
-        self.give_back(lease for lease, _ in self._reserve if unwanted(lease))
-        self._reserve = deque(task for task in self._reserve if not task[0].verdict)
+        """Gives back these tasks of the prefetch buffer."""
+        self.give_back(lease for lease, _ in self._prefetch_buffer if unwanted(lease))
+        self._prefetch_buffer = deque(task for task in self._prefetch_buffer if not task[0].verdict)
         self._deliver()
 
     def recall(self, queue: str, seen: Container[str]) -> None:
@@ -119,7 +120,7 @@ class Window:
             elif verdict != UNBEGUN and not delay:
                 self._settled_at.append(_clock.now())
                 self._settled_at_worked.append(self._tick())
-                del self._settled_at[:-RESERVE_MOST], self._settled_at_worked[:-HISTORY_TASKS]
+                del self._settled_at[:-PREFETCH_MOST], self._settled_at_worked[:-HISTORY_TASKS]
             self._leases.settle(self._remove(tag), verdict, reason, stack_trace, delay)
         self.set_credit(*credit or (self._credit, self._slots))
 
@@ -161,7 +162,7 @@ class Window:
             elif lease.ticket.cancel():
                 self.give_back([self._remove(tag)])
                 late.update([] if is_parked else [lease.queue])
-        for lease, _ in self._reserve:
+        for lease, _ in self._prefetch_buffer:
             if (left := lease.taken_at + _policy.wait_seconds(lease.patience, prefetch=0) - now) > 0:
                 self._look_in(left)
             else:
@@ -191,8 +192,8 @@ class Window:
 
     def _deliver(self) -> None:
         frames = []
-        while self._reserve and len(self.delivered) - len(self._early) < self._limit:
-            lease, payload = self._reserve.popleft()
+        while self._prefetch_buffer and len(self.delivered) - len(self._early) < self._limit:
+            lease, payload = self._prefetch_buffer.popleft()
             if lease.lost:
                 self.give_back([lease])
                 continue
@@ -208,10 +209,10 @@ class Window:
             self._changed.set()
 
     def _free(self) -> int:
-        return self._limit + len(self._early) - len(self.delivered) - len(self._reserve)
+        return self._limit + len(self._early) - len(self.delivered) - len(self._prefetch_buffer)
 
     def _free_slots(self) -> int:
-        return int(min(self._free(), self._credit - self._sent - len(self._reserve)))
+        return int(min(self._free(), self._credit - self._sent - len(self._prefetch_buffer)))
 
     def _tick(self) -> float:
         before, self._ticked_at = self._ticked_at, _clock.now()
@@ -219,7 +220,7 @@ class Window:
         self._busy_share = 1 - max(self._credit - self._sent, 0) / self._slots if self._slots else 1.0
         return self._worked
 
-    def _pace(self, least: int = RESERVE_LEAST) -> int:
+    def _pace(self, least: int = PREFETCH_LEAST) -> int:
         count = _count_after(self._settled_at, _clock.now() - PACE_SECONDS)
         return count if count >= least else 0
 

@@ -19,12 +19,12 @@ REFRESH_SECONDS = 5.0
 FINISH_SECONDS = 1.0  # at most, that a fork or the exit waits for a question
 _LOOK_SECONDS = 0.005
 
-_started: "weakref.WeakSet[Lookout]" = weakref.WeakSet()
+_started: "weakref.WeakSet[MemberRefresher]" = weakref.WeakSet()
 _asking: Set[object] = set()
 _holds: Set[int] = set()  # threads that fork or exit
 
 
-class Lookout:
+class MemberRefresher:
     """Thread-safe. Its thread does not keep it alive, and ends with it."""
 
     def __init__(self, route: Route, wire: ProcessWire) -> None:
@@ -38,7 +38,7 @@ class Lookout:
             shift = self._shift = threading.Event()
             _started.add(self)
             try:  # under gevent, a threading.Thread would fail at its end in a forked child
-                _thread.start_new_thread(_keep_looking, (weakref.ref(self), shift))
+                _thread.start_new_thread(_keep_refreshing, (weakref.ref(self), shift))
             except RuntimeError:  # no thread can start now
                 self._shift = None
 
@@ -47,7 +47,7 @@ class Lookout:
         if shift:
             shift.set()
 
-    def _look(self, shift: threading.Event) -> bool:
+    def _refresh(self, shift: threading.Event) -> bool:
         """False if the shift is over."""
         _asking.add(shift)
         try:
@@ -63,12 +63,12 @@ class Lookout:
         return self._shift is shift
 
 
-def _keep_looking(reference: "weakref.ref[Lookout]", shift: threading.Event) -> None:
+def _keep_refreshing(reference: "weakref.ref[MemberRefresher]", shift: threading.Event) -> None:
     while not shift.wait(REFRESH_SECONDS):
-        lookout = reference()
-        if not lookout or not lookout._look(shift):
+        refresher = reference()
+        if not refresher or not refresher._refresh(shift):
             return
-        del lookout
+        del refresher
 
 
 def _hold() -> None:
@@ -80,11 +80,11 @@ def _hold() -> None:
 
 
 def _after_fork() -> None:
-    """The child's first call starts its own lookout."""
+    """The child's first call starts its own refresher."""
     _holds.clear()
     _asking.clear()
-    for lookout in list(_started):
-        lookout._shift = None
+    for refresher in list(_started):
+        refresher._shift = None
 
 
 atexit.register(_hold)

@@ -12,18 +12,18 @@ import logging
 from typing import Callable, Dict, Iterator, List, Optional, Sequence, Set, Tuple
 
 from fila._base import _clock
-from fila._base._steps import Knock, Pause, Steps, Try
+from fila._base._steps import Probe, Pause, Steps, Try
 from fila._net import _roster
 from fila._net._node_ranking import is_conclusive, most_credible, outranks, wait_after
 from fila._net._roster import Roster, Status
 from fila.errors import Failure, no_answer, wrong_cluster
 from fila.v1 import cluster_pb2
 
-KNOCK_SECONDS = 0.5  # for a node to show that it is there, before the next one is asked too
+PROBE_SECONDS = 0.5  # for a node to show that it is there, before the next one is asked too
 GLANCE_SECONDS = 0.1  # the same for the first search, which asks the given addresses in turns
 LOOK_SECONDS = 10.0  # at most, between tries to reach the leader; and between checks of a given address
-ROLL_CALL_SECONDS = 2.0  # for the voters to show that their cluster still runs
-ROLL_CALL_PAUSE = 0.2
+VOTER_POLL_SECONDS = 2.0  # for the voters to show that their cluster still runs
+VOTER_POLL_PAUSE = 0.2
 QUESTION_SECONDS = 5.0  # for one in the background
 
 log = logging.getLogger("fila")
@@ -43,7 +43,7 @@ class Route:
         self._last_voter: Dict[str, Status] = {}  # the last answer from a voter, by its address
         self._leader = ""  # as last heard
         self._failed: Dict[str, float] = {}  # when, for nodes that have not answered since
-        self._look_at, self._look_pause = 0.0, KNOCK_SECONDS  # for a leader among these
+        self._look_at, self._look_pause = 0.0, PROBE_SECONDS  # for a leader among these
         self._check_at = 0.0
         self._compares = len(self._given) > 1
         self._late: List[str] = []  # given addresses that were silent when a single voter was chosen
@@ -88,11 +88,11 @@ class Route:
             self._failed[leader] = _clock.now()
             self.node = ""  # the next call asks whether the given addresses have a new id
             return node
-        self.node, self._look_pause = leader, KNOCK_SECONDS
+        self.node, self._look_pause = leader, PROBE_SECONDS
         return leader
 
     def questions(self) -> Iterator[Try]:
-        """For the lookout, which passes each outcome to refreshed()."""
+        """For the MemberRefresher, which passes each outcome to refreshed()."""
         for node in self._in_order() if self._roster.cluster else ():
             yield Try(node, cluster_pb2.GetClusterStatusRequest(), QUESTION_SECONDS)
 
@@ -122,7 +122,7 @@ class Route:
 
     def _collect_late_answers(self, deadline: float) -> Steps[None]:
         """Does not wait for them."""
-        late, self._late_at = self._late, _clock.now() + KNOCK_SECONDS
+        late, self._late_at = self._late, _clock.now() + PROBE_SECONDS
         for node in late:
             with contextlib.suppress(Failure):
                 status = yield from self._ask(node, 0.0)
@@ -157,7 +157,7 @@ class Route:
             if others and node not in self._given:
                 continue
             try:
-                status = yield from self._knock(node, min(KNOCK_SECONDS, deadline - _clock.now()))
+                status = yield from self._probe(node, min(PROBE_SECONDS, deadline - _clock.now()))
             except Failure as failure:
                 if node in self._given and not failure.retry:
                     raise
@@ -210,7 +210,7 @@ class Route:
     def _compare(self, deadline: float) -> Steps[Tuple[Dict[str, Status], List[str]]]:
         """Asks the given addresses until the evidence suffices. Returns one answer or more, and the silent ones."""
         answers: Dict[str, Status] = {}
-        left, until = list(self._in_order()), _clock.now() + KNOCK_SECONDS
+        left, until = list(self._in_order()), _clock.now() + PROBE_SECONDS
         problem = no_answer("there was no time to ask a node")
         unasked = len(left)
         while left and _clock.now() < (deadline if unasked > 0 else min(until, deadline)):
@@ -256,21 +256,21 @@ class Route:
         rivals = {node: status for node, status in suspects.items() if self._roster.needs_leader_against(status)}
         if not rivals and any(map(self._roster.is_from_voter, found.values())):
             return found
-        return (yield from self._call_roll(needs_leader=bool(rivals))) or rivals or suspects
+        return (yield from self._poll_voters(needs_leader=bool(rivals))) or rivals or suspects
 
-    def _call_roll(self, *, needs_leader: bool) -> Steps[Dict[str, Status]]:
+    def _poll_voters(self, *, needs_leader: bool) -> Steps[Dict[str, Status]]:
         """A voter that answers, if any. A call's deadline must not cut this short, or it would decide the matter."""
-        until, before = _clock.now() + ROLL_CALL_SECONDS, self._last_voter
+        until, before = _clock.now() + VOTER_POLL_SECONDS, self._last_voter
         while True:
             for node in self._in_order():
                 with contextlib.suppress(Failure):
-                    yield from self._knock(node, KNOCK_SECONDS)
+                    yield from self._probe(node, PROBE_SECONDS)
                 last = self._last_voter  # it may have answered another call
                 if last is not before and any(status.leader_id or not needs_leader for status in last.values()):
                     return last
             if _clock.now() >= until:
                 return {}
-            yield Pause(ROLL_CALL_PAUSE)
+            yield Pause(VOTER_POLL_PAUSE)
 
     def _adopt(self, node: str, status: Status) -> None:
         if node in self._given and status.cluster_id:
@@ -310,15 +310,15 @@ class Route:
 
     def _look(self, node: str, deadline: float) -> Steps[Optional[Status]]:
         """For a call that has a node already. It does not wait for one that has failed before."""
-        seconds = 0.0 if node in self._failed else min(KNOCK_SECONDS, (deadline - _clock.now()) / 2)
+        seconds = 0.0 if node in self._failed else min(PROBE_SECONDS, (deadline - _clock.now()) / 2)
         try:
-            return (yield from self._knock(node, seconds))
+            return (yield from self._probe(node, seconds))
         except Failure:
             return None
 
     def _ask(self, node: str, seconds: float) -> Steps[Status]:
         try:
-            answer = yield Knock(node, cluster_pb2.GetClusterStatusRequest(), seconds)
+            answer = yield Probe(node, cluster_pb2.GetClusterStatusRequest(), seconds)
         except Failure as failure:
             self._failed[node] = _clock.now()
             failure.error.maybe_done = False  # this was only a question
@@ -326,7 +326,7 @@ class Route:
         status: Status = answer.response
         return status
 
-    def _knock(self, node: str, seconds: float) -> Steps[Status]:
+    def _probe(self, node: str, seconds: float) -> Steps[Status]:
         status = yield from self._ask(node, seconds)
         self._note(node, status)
         return status

@@ -19,7 +19,7 @@ import threading
 from typing import Callable, Dict, Iterator, List, Optional, Tuple
 
 from fila._base import _clock
-from fila._base._steps import LARGE_BYTES, Answer, Cancel, Knock, Outcome, Report, SharedTry, Try
+from fila._base._steps import LARGE_BYTES, Answer, Cancel, Probe, Outcome, Report, SharedTry, Try
 from fila._base._thread_waits import block_thread
 from fila._net._connection import CLIENT_CLOSED, Connection
 from fila._settings import Settings
@@ -29,7 +29,7 @@ from fila.v1 import admin_pb2, cluster_pb2
 TICK_SECONDS = 0.1
 QUIET_SECONDS = 1.0  # until a silent node is asked; and at least, until the other nodes are
 REDIAL_SECONDS = 2.0  # at least, until it is asked on a new connection
-KNOCK_SECONDS_MAX = 20.0
+PROBE_SECONDS_MAX = 20.0
 UNCLAIMED_SECONDS = 30.0  # for which an answer is kept that nobody has waited for
 CALLS_PER_CONNECTION = 400  # a node allows 512
 SMALL, WAITING, LARGE = "small", "waiting", "large"
@@ -63,14 +63,14 @@ class _Node:
         self.address = address
         self.lanes: Dict[str, List[Connection]] = {SMALL: [], WAITING: [], LARGE: []}
         self.retired: List[Connection] = []  # no new calls
-        self.calls = 0  # in progress, without knocks
+        self.calls = 0  # in progress, without probes
         self.heard_at = 0.0  # or when it got a call after having none
         self.round_trip = 0.0
         self.status = cluster_pb2.GetClusterStatusResponse()
-        self.knocks: List[Connection] = []  # on which a knock is in progress, oldest first
-        self.first_knock_at = self.last_knock_at = self.answered_knock_at = -1e9  # when they began
-        self.waiters: List[Tuple[float, Report]] = []  # for a knock; until when, by _clock.now()
-        self.wanted = False  # a Knock step has timed out
+        self.probes: List[Connection] = []  # on which a probe is in progress, oldest first
+        self.first_probe_at = self.last_probe_at = self.answered_probe_at = -1e9  # when they began
+        self.waiters: List[Tuple[float, Report]] = []  # for a probe; until when, by _clock.now()
+        self.wanted = False  # a Probe step has timed out
         self.unclaimed: Optional[Tuple[float, Answer]] = None  # until when, by _clock.now()
 
     @property
@@ -78,8 +78,8 @@ class _Node:
         return bool(self.status.cluster_id) and not self.status.leader_id
 
     def take_connections(self) -> List[Connection]:
-        taken = [each for group in (*self.lanes.values(), self.retired, self.knocks) for each in group]
-        self.lanes, self.retired, self.knocks = {lane: [] for lane in self.lanes}, [], []
+        taken = [each for group in (*self.lanes.values(), self.retired, self.probes) for each in group]
+        self.lanes, self.retired, self.probes = {lane: [] for lane in self.lanes}, [], []
         return taken
 
 
@@ -95,15 +95,15 @@ class GrpcWire(Wire):
         self._clock = 0.0  # stands still while this process does, because answers then wait unread
 
     def start(self, step: Try, report: Report) -> Cancel:
-        if isinstance(step, Knock):
-            self._await_knock(step, report)
+        if isinstance(step, Probe):
+            self._await_probe(step, report)
             return lambda: None
         return self._start(step, *self._begin(step), report)
 
     def call(self, step: Try) -> Outcome:
         """Small calls go without gRPC's thread for futures, which is faster. Others must not: each thread that blocks
         in gRPC takes the GIL five times a second, and can't be freed from a write that hangs."""
-        if isinstance(step, Knock) or _lane_of(step) != SMALL:
+        if isinstance(step, Probe) or _lane_of(step) != SMALL:
             return super().call(step)
         node, connection = self._begin(step)
         began = _clock.now()
@@ -183,7 +183,7 @@ class GrpcWire(Wire):
         index = source.status.configuration_index
         kept = {*self._settings.servers, *(member.address for member in source.status.members)}
         for node in list(self._nodes.values()):
-            is_unused = node is not source and not node.calls and not node.knocks
+            is_unused = node is not source and not node.calls and not node.probes
             if is_unused and index and node.status.configuration_index <= index and node.address not in kept:
                 self._cut(self._nodes.pop(node.address), f"{node.address} was removed")
 
@@ -202,37 +202,37 @@ class GrpcWire(Wire):
             connections.append(Connection(self._settings, node.address, KEEPALIVE_SECONDS[lane]))
         return min(connections, key=lambda connection: len(connection.calls))
 
-    def _await_knock(self, step: Knock, report: Report) -> None:
+    def _await_probe(self, step: Probe, report: Report) -> None:
         with self._locked():
             node = self._node(step.node)
             unclaimed, node.unclaimed = node.unclaimed, None
             if unclaimed and _clock.now() < unclaimed[0]:
                 self._later.append(functools.partial(report, unclaimed[1]))
                 return
-            if not node.knocks:
-                self._knock(node)
+            if not node.probes:
+                self._probe(node)
             node.waiters.append((_clock.now() + step.timeout, report))
             if step.timeout <= 0:
                 self._end_waiters(node)
 
-    def _knock(self, node: _Node) -> None:
-        """While a knock is in progress, the next one makes a new connection, which looks up the name again."""
-        if node.knocks:
+    def _probe(self, node: _Node) -> None:
+        """While a probe is in progress, the next one makes a new connection, which looks up the name again."""
+        if node.probes:
             connection = Connection(self._settings, node.address, KEEPALIVE_SECONDS[SMALL])
         else:
             connection = self._connection(node, SMALL)
-            node.first_knock_at = self._clock
-        node.knocks.append(connection)
-        node.last_knock_at = self._clock
-        report = functools.partial(self._knocked, node, connection, self._clock, _clock.now())
-        self._later.append(lambda: connection.start(Try(node.address, _STATUS, KNOCK_SECONDS_MAX), report))
+            node.first_probe_at = self._clock
+        node.probes.append(connection)
+        node.last_probe_at = self._clock
+        report = functools.partial(self._probe_ended, node, connection, self._clock, _clock.now())
+        self._later.append(lambda: connection.start(Try(node.address, _STATUS, PROBE_SECONDS_MAX), report))
         self._watch()
 
-    def _knocked(self, node: _Node, connection: Connection, at: float, began: float, outcome: Outcome) -> None:
+    def _probe_ended(self, node: _Node, connection: Connection, at: float, began: float, outcome: Outcome) -> None:
         with self._locked():
-            if connection not in node.knocks:
+            if connection not in node.probes:
                 return
-            node.knocks.remove(connection)
+            node.probes.remove(connection)
             is_extra = connection not in node.lanes[SMALL] + node.retired
             self._later += [functools.partial(report, outcome) for _, report in node.waiters]
             was_awaited, node.waiters = bool(node.waiters), []
@@ -242,29 +242,29 @@ class GrpcWire(Wire):
                 elif isinstance(outcome, Failure) and outcome.broken and self._clock - node.heard_at >= QUIET_SECONDS:
                     self._cut(node, str(outcome.error))  # the other connections may never learn it
                 return
-            if is_extra and node.heard_at <= node.first_knock_at:
+            if is_extra and node.heard_at <= node.first_probe_at:
                 self._cut(node, f"the connection to {node.address} is dead")
-            node.retired += [each for each in node.knocks if each not in node.lanes[SMALL]]
-            node.knocks = []
+            node.retired += [each for each in node.probes if each not in node.lanes[SMALL]]
+            node.probes = []
             if is_extra:
                 (node.retired if node.lanes[SMALL] else node.lanes[SMALL]).append(connection)
             if node.wanted and not was_awaited:
                 node.unclaimed = _clock.now() + UNCLAIMED_SECONDS, outcome
             connection.cluster = outcome.response.cluster_id
-            leaderless_at = node.answered_knock_at if node.is_leaderless else at
+            leaderless_at = node.answered_probe_at if node.is_leaderless else at
             node.status, node.wanted, node.round_trip = outcome.response, False, _clock.now() - began
-            node.heard_at, node.answered_knock_at = self._clock, at
+            node.heard_at, node.answered_probe_at = self._clock, at
             if node.calls and node.is_leaderless:
                 self._leave_if_cut_off(node, leaderless_at)
 
     def _leave_if_cut_off(self, node: _Node, leaderless_at: float) -> None:
         for other in self._others(node):
             is_led = other.status.leader_id and other.status.configuration_index >= node.status.configuration_index
-            is_between = leaderless_at <= other.answered_knock_at < node.answered_knock_at
+            is_between = leaderless_at <= other.answered_probe_at < node.answered_probe_at
             if is_led and is_between and other.status.cluster_id == node.status.cluster_id:
                 return self._cut(node, f"{node.address} has lost its leader")
-            if not other.knocks and self._clock - other.last_knock_at >= QUIET_SECONDS:
-                self._knock(other)
+            if not other.probes and self._clock - other.last_probe_at >= QUIET_SECONDS:
+                self._probe(other)
 
     def _end_waiters(self, node: _Node) -> None:
         now = _clock.now()
@@ -293,7 +293,7 @@ class GrpcWire(Wire):
                 self._clock += min(_clock.now() - before, 3 * TICK_SECONDS)
                 for node in list(self._nodes.values()):
                     self._tick(node)
-                busy = self._watching = any(node.calls or node.knocks for node in self._nodes.values())
+                busy = self._watching = any(node.calls or node.probes for node in self._nodes.values())
 
     def _tick(self, node: _Node) -> None:
         self._end_waiters(node)
@@ -301,13 +301,13 @@ class GrpcWire(Wire):
                         if not each.calls]
         node.retired = [each for each in node.retired if each.calls]
         is_silent = node.calls and self._clock - node.heard_at >= QUIET_SECONDS
-        if not node.knocks:
-            if (is_silent or (node.calls and node.is_leaderless)) and self._clock - node.last_knock_at >= QUIET_SECONDS:
-                self._knock(node)
+        if not node.probes:
+            if (is_silent or (node.calls and node.is_leaderless)) and self._clock - node.last_probe_at >= QUIET_SECONDS:
+                self._probe(node)
             return
-        if (is_silent or node.waiters) and self._clock - node.last_knock_at >= max(REDIAL_SECONDS, 3 * node.round_trip):
-            self._knock(node)
-        doubted_at = max(node.first_knock_at, node.heard_at) + max(QUIET_SECONDS, 3 * node.round_trip)
+        if (is_silent or node.waiters) and self._clock - node.last_probe_at >= max(REDIAL_SECONDS, 3 * node.round_trip):
+            self._probe(node)
+        doubted_at = max(node.first_probe_at, node.heard_at) + max(QUIET_SECONDS, 3 * node.round_trip)
         if is_silent and self._clock >= doubted_at:
             self._ask_others(node, doubted_at)
 
@@ -317,10 +317,10 @@ class GrpcWire(Wire):
 
     def _ask_others(self, node: _Node, doubted_at: float) -> None:
         for other in self._others(node):
-            if other.answered_knock_at >= doubted_at and other.status.cluster_id == node.status.cluster_id:
+            if other.answered_probe_at >= doubted_at and other.status.cluster_id == node.status.cluster_id:
                 return self._cut(node, f"{node.address} has stopped answering")
-            if not other.knocks and other.last_knock_at < max(doubted_at, self._clock - QUIET_SECONDS):
-                self._knock(other)
+            if not other.probes and other.last_probe_at < max(doubted_at, self._clock - QUIET_SECONDS):
+                self._probe(other)
 
 
 def _lane_of(step: Try) -> str:

@@ -13,7 +13,7 @@ from fila.v1 import queue_pb2
 
 DEQUEUE_TASKS = 1000
 URGENT_SECONDS = 0.05
-WORK_SHARE = 0.4  # of its tasks' patience, which a reserve can last
+WORK_SHARE = 0.4  # of its tasks' patience, which a prefetch buffer can last
 SHORTEST_LEASE = 1.0
 TIDY_UP_SECONDS = 5.0  # for the calls of a stopping worker that no verdict depends on; it outlasts an election
 REPEAT, RETURN, RETRY, REJECT = "repeat", "return", "retry", "reject"
@@ -28,27 +28,27 @@ def patience(task: queue_pb2.LeasedTask) -> float:
 
 
 def wait_seconds(patience: float, prefetch: int) -> float:
-    """How long a task waits for a slot. After that, the reserve goes back. `prefetch` is the user's setting."""
+    """How long a task waits for a slot. After that, the prefetch buffer goes back. `prefetch` is the user's setting."""
     return min(patience, 10.0 if prefetch else 0.5)
 
 
-def reserve_for(work_seconds: float, slots: int, task_seconds: Optional[float]) -> int:
+def prefetch_for(work_seconds: float, slots: int, task_seconds: Optional[float]) -> int:
     """How many tasks the handlers finish in that time."""
     return 0 if task_seconds is None else slots * int(work_seconds / max(task_seconds, 1e-6))
 
 
-def reserve_within(patience: float, reserve: int, slots: int, task_seconds: Optional[float]) -> int:
-    """As much of a reserve as will begin in time. Until the handlers' speed is known, only urgent tasks get none."""
+def prefetch_within(patience: float, buffer_size: int, slots: int, task_seconds: Optional[float]) -> int:
+    """As much of a buffer as will begin in time. Until the handlers' speed is known, only urgent tasks get none."""
     if patience == math.inf or (task_seconds is None and patience > URGENT_SECONDS):
-        return reserve
-    return min(reserve, reserve_for(WORK_SHARE * patience, slots, task_seconds))
+        return buffer_size
+    return min(buffer_size, prefetch_for(WORK_SHARE * patience, slots, task_seconds))
 
 
-def tasks_wanted(slots: int, in_hand: int, reserve: int) -> Tuple[int, int]:
-    """A dequeue's max_tasks and prefetch, for a worker that would like `reserve` more tasks than it has slots."""
-    room, free = min(slots + reserve - in_hand, DEQUEUE_TASKS), max(slots - in_hand, 0)
+def tasks_wanted(slots: int, in_hand: int, buffer_size: int) -> Tuple[int, int]:
+    """A dequeue's max_tasks and prefetch, for a worker that would like `buffer_size` more tasks than it has slots."""
+    room, free = min(slots + buffer_size - in_hand, DEQUEUE_TASKS), max(slots - in_hand, 0)
     # While all slots are busy, a dequeue for only a few tasks is not worth it.
-    if room <= 0 or (not free and room < min(reserve // 2, DEQUEUE_TASKS)):
+    if room <= 0 or (not free and room < min(buffer_size // 2, DEQUEUE_TASKS)):
         return 0, 0
     return room, max(room - free, 0)
 

@@ -1,7 +1,7 @@
 """The tasks that a worker has prefetched: how many it wants, and when they must go back. It has no clock of its own.
 
-The rule: the tasks of a dequeue begin by its deadline, or the whole reserve goes back, so tasks never overtake each
-other. To make returns rare, the reserve is no longer than the least patient of the recent tasks allows (_policy.py). So
+The rule: the tasks of a dequeue begin by its deadline, or the whole buffer goes back, so tasks never overtake each
+other. To make returns rare, the buffer is no longer than the least patient of the recent tasks allows (_policy.py). So
 the worker also asks often enough to use up a rate. client/cpp/work/short_reserve.h has the same rule.
 """
 
@@ -16,14 +16,14 @@ from fila._worker import Worker
 from fila.tasks import Task
 
 TASKS_MOST = 500
-WORK_SECONDS = 0.05  # an automatic reserve lasts about this long
+WORK_SECONDS = 0.05  # an automatic buffer lasts about this long
 FAST_SECONDS = 0.025  # handlers that take longer get none
 # A task's patience counts until this many more patient ones have come in a row. The number doubles each time.
-# Otherwise, a task that comes rarely could meet a long reserve every time, and never begin.
+# Otherwise, a task that comes rarely could meet a long buffer every time, and never begin.
 FIRST_QUIET_TASKS = 1000
 
 
-class Reserve:
+class PrefetchBuffer:
     """Has the size `prefetch`, or else grows only while handlers are fast and the queue has a backlog."""
 
     def __init__(self, worker: Worker) -> None:
@@ -50,8 +50,8 @@ class Reserve:
         if self._awaits_slot and in_hand >= slots:
             return 0, 0
         if not size and self._worker.automatic_reserve and (self._handler_seconds or 0) <= FAST_SECONDS:
-            size = min(TASKS_MOST, self._backlog, _policy.reserve_for(WORK_SECONDS, slots, self._handler_seconds))
-        size = _policy.reserve_within(self.patience, size, slots, self._slot_seconds)
+            size = min(TASKS_MOST, self._backlog, _policy.prefetch_for(WORK_SECONDS, slots, self._handler_seconds))
+        size = _policy.prefetch_within(self.patience, size, slots, self._slot_seconds)
         return _policy.tasks_wanted(slots, in_hand, size)
 
     def add(self, tasks: Sequence[Task], wanted: int, patience: float, now: float) -> float:
@@ -82,7 +82,7 @@ class Reserve:
         return removed
 
     def clear(self) -> List[Task]:
-        """For a reserve that goes back. It also forgets how fast the handlers were."""
+        """For a buffer that goes back. It also forgets how fast the handlers were."""
         self._handler_seconds = self._slot_seconds = None
         self._backlog, self._awaits_slot = 0, True
         return self.remove(lambda _: True)

@@ -21,7 +21,7 @@ from fila._base._ids import new_id
 from fila._calls import _calls
 from fila._work import _checkpoints, _databases, _handler_hooks, _policy, _signals
 from fila._work._handlers import UNBEGUN, Attempt, Handlers, Starts, forget_traceback, keeps_place
-from fila._work._prefetch_buffer import Reserve
+from fila._work._prefetch_buffer import PrefetchBuffer
 from fila._work._progress import Reporter
 from fila._work._settlement import (Settlement, after_failure, after_success, lease_of, lease_with_progress, returned,
                                     task_of)
@@ -203,11 +203,11 @@ class _Shift:
         self._worker = worker
         self._info = worker_info("fila-python")
         self._name = worker_id()
-        self._reserve = Reserve(worker)
+        self._prefetch_buffer = PrefetchBuffer(worker)
         self._own_lease = None if isinstance(worker.lease, QueuesLease) else worker.lease
         self.lease = worker.lease  # its own, or that of the last delivery
         self._returning = 0  # calls that return tasks, which later tasks must not overtake
-        self._take_outdated = False  # the last dequeue began before a late reserve went back
+        self._take_outdated = False  # the last dequeue began before late tasks went back
         self._changed = asyncio.Event()
         self._stopping = False
         self._hurried = False
@@ -229,7 +229,7 @@ class _Shift:
         reporter.add_done_callback(self._check)
         try:
             while not self._stopping:
-                wanted, prefetch = self._reserve.wanted(self._busy_slots())
+                wanted, prefetch = self._prefetch_buffer.wanted(self._busy_slots())
                 has_room = len(self._jobs) < UNSETTLED_MOST and self._settler.keeps_up
                 if wanted and has_room and not self._holding_groups and not self._returning:
                     await self._take(wanted, prefetch)
@@ -237,7 +237,7 @@ class _Shift:
                     await self._change()
         finally:
             self.stop(math.inf)
-            self._give_back(self._reserve.clear())
+            self._give_back(self._prefetch_buffer.clear())
             unconfirmed = await self._end_jobs()
             keeper.cancel()
             reporter.cancel()
@@ -291,7 +291,7 @@ class _Shift:
 
     def _acks_can_wait(self) -> bool:
         """Not if that could leave a slot idle. A queue with a limit may deliver nothing until it has them."""
-        return bool(self._reserve) and not self.handlers.epilogues
+        return bool(self._prefetch_buffer) and not self.handlers.epilogues
 
     def _busy_slots(self) -> int:
         return len(self._running) + len(self.handlers.epilogues)
@@ -327,18 +327,19 @@ class _Shift:
         if _clock.now() > min(since + self.lease / 3, max(asked_at, self._awake_at) + lasts):
             await self._extend(tasks)
         now = _clock.now()
-        self._return_late_reserve(now)
+        self._return_late_tasks(now)
         if self._take_outdated:
             return self._give_back(tasks)
-        deadline = self._reserve.add(tasks, wanted, min(map(_policy.patience, response.tasks), default=math.inf), now)
+        patience = min(map(_policy.patience, response.tasks), default=math.inf)
+        deadline = self._prefetch_buffer.add(tasks, wanted, patience, now)
         self._begin(now)
-        if self._reserve:
-            asyncio.get_running_loop().call_later(deadline - now, self._return_late_reserve, deadline)
+        if self._prefetch_buffer:
+            asyncio.get_running_loop().call_later(deadline - now, self._return_late_tasks, deadline)
 
-    def _return_late_reserve(self, now: float) -> None:
-        if now >= self._reserve.deadline:
+    def _return_late_tasks(self, now: float) -> None:
+        if now >= self._prefetch_buffer.deadline:
             self._take_outdated = True
-            self._give_back(self._reserve.clear())
+            self._give_back(self._prefetch_buffer.clear())
 
     def _start_job(self, work: Awaitable[None]) -> None:
         job = asyncio.ensure_future(work)
@@ -388,12 +389,12 @@ class _Shift:
         self._start_job(job())
 
     def _begin(self, now: float) -> None:
-        self._return_late_reserve(now)  # its timer is late if a handler has blocked the loop
+        self._return_late_tasks(now)  # its timer is late if a handler has blocked the loop
         if self._holding_groups:
             return
-        starts, unbegun = Starts(self._reserve.patience), []
-        while self._reserve and self._busy_slots() < self._worker.concurrency and not self._stopping:
-            task = self._reserve.next()
+        starts, unbegun = Starts(self._prefetch_buffer.patience), []
+        while self._prefetch_buffer and self._busy_slots() < self._worker.concurrency and not self._stopping:
+            task = self._prefetch_buffer.next()
             if _clock.now() >= min(task.leased_until, task.time_limit_at):
                 unbegun.append(task)  # after an outage, the cluster may still keep its lease
                 continue
@@ -434,7 +435,7 @@ class _Shift:
         if keeps_place(task):
             self.handlers.epilogues.add(attempt)
         else:
-            self._reserve.handled(attempt.seconds, _clock.now() - began)
+            self._prefetch_buffer.handled(attempt.seconds, _clock.now() - began)
         if isinstance(error, Later) and error.whole_group and task.group:
             self._holding_groups.add(task)
         self._begin(_clock.now())
@@ -447,13 +448,13 @@ class _Shift:
             if task._epilogue:
                 self._held.pop(task, None)
                 if keeps_place(task):  # so the wait for the node counts as work
-                    self._reserve.handled(_clock.now() - began, _clock.now() - began)
+                    self._prefetch_buffer.handled(_clock.now() - began, _clock.now() - began)
                 await self.handlers.run_epilogue(attempt, error)
                 self._begin(_clock.now())
         finally:
             if task in self._holding_groups:
                 self._holding_groups.remove(task)
-                self._give_back(self._reserve.remove(lambda other: other.group == task.group))
+                self._give_back(self._prefetch_buffer.remove(lambda other: other.group == task.group))
                 self._begin(_clock.now())
             forget_traceback(error)
             self._held.pop(task, None)

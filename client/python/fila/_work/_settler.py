@@ -24,7 +24,7 @@ ACK_CALLS = 2  # at the same time; more calls would only be smaller
 ACKS_APART = 0.02  # seconds
 CALL_LEASES = 1000
 ACK_BYTES = 1 << 20
-# With the results of a full reserve, this stays below the 64 MiB that a cluster still takes when its disks are low.
+# With the results of a full prefetch buffer, this stays below the 64 MiB that a cluster with low disks still takes.
 UNSENT_BYTES_MOST = 8 << 20
 
 log = logging.getLogger("fila")
