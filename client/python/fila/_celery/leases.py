@@ -77,7 +77,7 @@ class Lease:
         return queue_pb2.LeaseRef(task_id=self.task_id, lease_token=self.token, checkpoint=checkpoint)
 
     def has_begun(self) -> bool:
-        """Without a ticket, it may have."""
+        """True if no ticket tracks the task, because it may have started."""
         return not self.ticket or self.ticket.is_used()
 
     def is_void(self) -> bool:

@@ -44,7 +44,8 @@ class Window:
         self._worked, self._busy_share, self._ticked_at = 0.0, 0.0, 0.0
         self._settled_at: List[float] = []
         self._settled_at_worked: List[float] = []
-        self._patience: Dict[str, Tuple[float, int]] = {}  # by queue: the least of late, and until which _sent it holds
+        # By queue: the shortest wait limit of its recent tasks, and the value of _sent at which that limit expires.
+        self._patience: Dict[str, Tuple[float, int]] = {}
         self._early: Set[Lease] = set()  # running tasks that Celery has acked, so its limit no longer counts them
         self._look: Optional[asyncio.TimerHandle] = None
         self._changed = asyncio.Event()
