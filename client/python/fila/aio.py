@@ -47,7 +47,7 @@ class Client:
 
     def _begin(self, settings: _settings.Settings, hooks: Sequence[Hook]) -> None:
         self._settings = settings
-        self._calls = _calls.Calls(settings.servers, settings.timeout, hooks, settings.may_call)
+        self._calls = _calls.Calls(settings.servers, settings.timeout, settings.may_call, hooks)
         self._wire = ProcessWire(settings)
         self._member_refresher = MemberRefresher(self._calls._route, self._wire)
         self._runs: Set[_run.Run] = set()

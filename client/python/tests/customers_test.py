@@ -17,7 +17,6 @@ from harness import PATIENCE_SECONDS, main
 from harness.cluster import Cluster
 
 import fila.aio
-from fila._calls import _calls
 from fila._work import _run, _settlement
 from fila.v1 import admin_pb2, queue_pb2
 
@@ -120,7 +119,7 @@ class Customers(unittest.IsolatedAsyncioTestCase):
 class CustomersWithoutNodes(unittest.IsolatedAsyncioTestCase):
     def setUp(self):
         self.cluster = logic_test.Cluster()
-        self.calls = _calls.Calls(logic_test.NODES, timeout=30.0)
+        self.calls = logic_test.calls_to(logic_test.NODES)
 
     def test_a_refused_task_is_repeated_before_a_newer_one_with_its_key_is_sent(self):
         full = queue_pb2.EnqueueResult(error=logic_test.status("RESOURCE_EXHAUSTED", "QUEUE_FULL", retry_after=0.5))

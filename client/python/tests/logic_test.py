@@ -37,6 +37,10 @@ NODES = ("a:1", "b:1", "c:1")
 CODES = {name: number for number, name in enumerate(errors._CODES)}
 
 
+def calls_to(servers):
+    return _calls.Calls(servers, timeout=30.0, may_call=lambda _: True)
+
+
 def status(code, reason="", retry_after=None, **metadata):
     """As a node, or without a reason as the network, ends a call."""
     made = status_pb2.Status(code=CODES[code], message=f"{code} {reason}")
@@ -115,7 +119,7 @@ class Cluster:
 class Calls(unittest.TestCase):
     def setUp(self):
         self.cluster = Cluster()
-        self.calls = _calls.Calls(NODES[:1], timeout=30.0)
+        self.calls = calls_to(NODES[:1])
         self.addCleanup(_roster._shared.clear)
 
     def enqueue(self, payload="x"):
@@ -161,7 +165,7 @@ class Calls(unittest.TestCase):
         self.assertEqual(self.cluster.nodes_asked[-1], "c:1")
 
     def test_leave_a_node_that_is_cut_off_from_the_others(self):
-        self.calls = _calls.Calls(NODES, timeout=30.0)
+        self.calls = calls_to(NODES)
         self.cluster.cut_off = {"a:1"}
         self.enqueue()
         self.assertEqual(self.cluster.nodes_asked, ["c:1"])
@@ -197,7 +201,7 @@ class Calls(unittest.TestCase):
         self.assertEqual(self.cluster.nodes_asked, ["c:1", "a:1"])
 
     def test_stay_with_their_cluster_while_a_given_address_has_it(self):
-        self.calls = _calls.Calls(NODES[:2], timeout=30.0)
+        self.calls = calls_to(NODES[:2])
         self.enqueue()
         self.cluster.ids, self.cluster.dead, self.cluster.leader = {"a:1": "stranger"}, {"c:1"}, "b:1"
         self.enqueue()
@@ -373,7 +377,7 @@ class Calls(unittest.TestCase):
 class Batches(unittest.TestCase):
     def setUp(self):
         self.cluster = Cluster()
-        self.calls = _calls.Calls(NODES, timeout=30.0)
+        self.calls = calls_to(NODES)
 
     def enqueue_many(self, payloads):
         return self.cluster.carry_out(self.calls.enqueue_many("mail", payloads))
@@ -435,7 +439,7 @@ class Results(unittest.TestCase):
     def wait(self, *responses, seconds=60.0):
         cluster = Cluster()
         cluster.answers = [queue_pb2.WaitTaskResponse(**response) for response in responses]
-        return cluster.carry_out(_calls.Calls(NODES, timeout=30.0).wait(fila.Receipt("mail", "7"), seconds))
+        return cluster.carry_out(calls_to(NODES).wait(fila.Receipt("mail", "7"), seconds))
 
     def test_are_what_the_handler_returned(self):
         self.assertEqual(self.wait({}, {"end": queue_pb2.TASK_END_DONE, "result": b'{"a":1}'}).json(), {"a": 1})
@@ -450,7 +454,7 @@ class Results(unittest.TestCase):
                 self.assertRaisesRegex(fila.ResultLost, "too large", read)
 
     def test_are_polled_once_too_many_calls_wait(self):
-        cluster, calls = Cluster(), _calls.Calls(NODES, timeout=30.0)
+        cluster, calls = Cluster(), calls_to(NODES)
         calls._waits.update(range(_calls.WAITS_MOST))
         cluster.answers = [queue_pb2.WaitTaskResponse(), queue_pb2.WaitTaskResponse(end=queue_pb2.TASK_END_DONE)]
         cluster.carry_out(calls.wait(fila.Receipt("mail", "7"), 60))
@@ -460,11 +464,11 @@ class Results(unittest.TestCase):
         cluster = Cluster()
         cluster.answers = [status("RESOURCE_EXHAUSTED", "OVERLOADED", 1.0)] * 2 + [queue_pb2.WaitTaskResponse()]
         with self.assertRaises(fila.NotDone):
-            cluster.carry_out(_calls.Calls(NODES, timeout=30.0).wait(fila.Receipt("mail", "7"), 1.5))
+            cluster.carry_out(calls_to(NODES).wait(fila.Receipt("mail", "7"), 1.5))
         self.assertEqual([round(request.wait.ToMilliseconds(), -2) for _, request in cluster.asked], [1500, 500, 0])
 
     def test_are_awaited_no_longer_during_an_outage(self):
-        cluster, calls = Cluster(), _calls.Calls(NODES, timeout=30.0)
+        cluster, calls = Cluster(), calls_to(NODES)
         cluster.dead = set(NODES)
         for steps in calls.wait(fila.Receipt("mail", "7"), 2), calls.sets.wait("report", 2):
             began = cluster.now
@@ -481,7 +485,7 @@ class Results(unittest.TestCase):
                 self.addCleanup(crowd[-1].close)
             return Cluster.perform(cluster, step)
 
-        cluster, calls, crowd = Cluster(), _calls.Calls(NODES, timeout=30.0), []
+        cluster, calls, crowd = Cluster(), calls_to(NODES), []
         cluster.carry_out(calls.enqueue("mail", fila.NewTask("")))
         cluster.perform = behind_a_crowd
         cluster.answers = [status("UNAVAILABLE", "NO_LEADER", 1.0)] * 3
@@ -712,7 +716,7 @@ class Runs(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(sizes, [1, 3])
 
     async def test_take_a_ctrl_c_that_arrives_twice_for_one(self):
-        run = _run.Run(None, _calls.Calls(NODES, 30.0), [fila.worker("mail")(lambda task: None)], None, signals=False)
+        run = _run.Run(None, calls_to(NODES), [fila.worker("mail")(lambda task: None)], None, signals=False)
         for at, hurried in ((100.0, False), (100.01, False), (101.0, True), (101.01, True)):
             with mock.patch("fila._base._clock.now", lambda at=at: at):
                 run.on_signal(signal.SIGINT)

@@ -22,7 +22,7 @@ os.environ["FILAD"] = str(FILAD)
 
 import fila.testing
 from album_test import Album  # noqa: F401
-from fila._calls import _calls, _set_calls
+from fila._calls import _set_calls
 from fila.v1 import queue_pb2, schedule_pb2
 
 PROGRAMS = os.environ | {"PYTHONPATH": str(TOP / "client/python"), "PYTHONDONTWRITEBYTECODE": "1"}
@@ -128,7 +128,7 @@ class Sets(unittest.TestCase):
 class SetsWithoutNodes(unittest.TestCase):
     def setUp(self):
         self.cluster = logic_test.Cluster()
-        self.calls = _calls.Calls(logic_test.NODES, timeout=30.0)
+        self.calls = logic_test.calls_to(logic_test.NODES)
 
     def asked(self):
         return [type(request).__name__ for _, request in self.cluster.asked]

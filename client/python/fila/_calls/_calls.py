@@ -102,8 +102,8 @@ def _identified(original: Any) -> Any:
 class Calls:
     """The calls of one client. Threads can share it."""
 
-    def __init__(self, servers: Sequence[str], timeout: float, hooks: Sequence[Hook] = (),
-                 may_call: Callable[[str], bool] = lambda _: True) -> None:
+    def __init__(self, servers: Sequence[str], timeout: float, may_call: Callable[[str], bool],
+                 hooks: Sequence[Hook] = ()) -> None:
         self.servers = frozenset(servers)
         self.timeout = timeout
         self.hooks = hooks
