@@ -42,7 +42,7 @@ class Module:
         self.definitions = {node.name: node for node in self.tree.body if isinstance(node, (ast.ClassDef, *FUNCTIONS))}
         self.values = {ast.unparse(node.targets[0]): node.value for node in self.tree.body
                        if isinstance(node, ast.Assign)}
-        self.origins = {alias.name: node.module.removeprefix("fila.") for node in self.tree.body
+        self.origins = {alias.name: node.module.removeprefix("fila.").replace(".", "/") for node in self.tree.body
                         if isinstance(node, ast.ImportFrom) and node.module for alias in node.names}
 
     def code(self, node: Optional[ast.expr]) -> str:
