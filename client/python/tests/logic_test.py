@@ -809,6 +809,10 @@ class Settings(unittest.TestCase):
         echoed = _settings.failure_of(_settings.grpc.StatusCode.UNAUTHENTICATED, f"bad header: Bearer {token}", ())
         self.assertEqual(str(echoed.error), "bad header: Bearer (token)")
 
+    def test_keep_the_module_names_that_stored_pickles_contain(self):
+        self.assertIn(b"fila._settings", pickle.dumps(fila.Client("x:1")))
+        self.assertIn(b"fila._worker", pickle.dumps(fila.worker("mail")(print)))
+
     def test_can_be_pickled_with_their_client(self):
         client = pickle.loads(pickle.dumps(fila.Client("x:1", timeout=5)))
         self.assertEqual((client._settings.servers, client._settings.timeout), (("x:1",), 5))

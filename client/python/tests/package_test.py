@@ -111,6 +111,8 @@ class Package(unittest.TestCase):
         for wanted in ("fila/py.typed", "fila/v1/queue_pb2.pyi", "fila/rpc/status_pb2.py",
                        "fila/django/management/commands/fila_worker.py"):
             self.assertIn(wanted, files)
+        modules = {str(path.relative_to(PACKAGE)) for path in PACKAGE.glob("fila/**/*.py")}
+        self.assertEqual(modules - set(files), set(), "pyproject.toml must list each subpackage")
         self.assertTrue([name for name in files if name.endswith("LICENSE")], files)
         self.assertFalse([name for name in files if "test" in name and not name.endswith("testing.py")], files)
         metadata = zipfile.ZipFile(wheel).read(next(name for name in files if name.endswith("/METADATA"))).decode()
