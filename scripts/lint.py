@@ -149,6 +149,13 @@ def tidy_together(paths: list[pathlib.Path], flags: Flags) -> str:
     return found
 
 
+def layer_of(path: pathlib.Path) -> pathlib.Path:
+    """The folder whose files are checked together. In the server and the simulator, it includes its subfolders."""
+    if not path.is_relative_to(TOP / "server") and not path.is_relative_to(TOP / "tests/simulation"):
+        return path.parent
+    return next(folder for folder in path.parents if (folder / "CMakeLists.txt").exists())
+
+
 def clang_tidy(paths: list[pathlib.Path], build: pathlib.Path) -> str:
     if not (build / "compile_commands.json").exists():
         return f"{build} is not built; ./run-tests.sh --quick builds it\n"
@@ -156,7 +163,7 @@ def clang_tidy(paths: list[pathlib.Path], build: pathlib.Path) -> str:
     groups = collections.defaultdict(list)
     for path in (relative.resolve() for relative in paths):
         is_program = path.suffix == ".cc" and ENTRY_POINT.search(path.read_text())
-        groups[path if is_program else path.parent, nearest_flags(path, flags)].append(path)
+        groups[path if is_program else layer_of(path), nearest_flags(path, flags)].append(path)
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         return "".join(pool.map(tidy_unless_passed, groups.values(), [key[1] for key in groups]))
 
