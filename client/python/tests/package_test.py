@@ -32,6 +32,13 @@ for module in modules:
     assert json_format.MessageToDict(info) == {"reason": "FULL"} and pickle.loads(pickle.dumps(info)) == info
     assert retry == module.RetryInfo(retry_delay=duration_pb2.Duration(seconds=7))
 """
+HOOKS_BEFORE_A_FORK = r"""
+import os
+hooks = []
+os.register_at_fork = lambda before=None, **_: hooks.append(before)
+import fila
+print(*(getattr(hook, "__module__", None) for hook in reversed(hooks) if hook))
+"""
 
 
 def run(*command, **options):
@@ -68,6 +75,11 @@ class Package(unittest.TestCase):
         if not has("mypy"):
             self.skipTest("python3-mypy is not at hand")
         run(sys.executable, "-m", "mypy", "--cache-dir", self.folder, cwd=PACKAGE)
+
+    def test_waits_for_calls_before_a_fork_while_it_holds_no_lock_of_a_worker(self):
+        modules = run(sys.executable, "-c", HOOKS_BEFORE_A_FORK, cwd=PACKAGE).split()
+        parts = [module.split(".")[1] for module in modules if module.startswith("fila.")]
+        self.assertEqual(parts, ["_net", "_net", "_work", "_work"])
 
     def test_has_the_licence_of_the_project(self):
         self.assertTrue(filecmp.cmp(TOP / "LICENSE", PACKAGE / "LICENSE", shallow=False))
