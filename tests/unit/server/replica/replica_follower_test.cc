@@ -19,9 +19,9 @@ constexpr Epoch kSecond{.round = 2, .node = NodeId{2}};
 
 Incarnation DiskOf(NodeId node) { return Incarnation{ToInt(node) * 10}; }
 
-class Follower {
+class LoneFollower {
  public:
-  explicit Follower(uint32_t kept_version = queue::kApplyVersionOldest - 1) {
+  explicit LoneFollower(uint32_t kept_version = queue::kApplyVersionOldest - 1) {
     Options options{.id = NodeId{3}};
     Recovered recovered;
     recovered.kept_version = kept_version;
@@ -97,7 +97,7 @@ TEST(ReplicaFollower, AsksForMoreIfAPartEndsWhereItsCopyDoes) {
     const uint64_t previous = log.empty() ? 1 : log.back().header.Hash();
     log.push_back(MakeEntry({.index = index, .epoch = kFirst, .previous_hash = previous}, "entry"));
   }
-  Follower follower;
+  LoneFollower follower;
   peer::v1::Envelope announce;
   ToWire(kFirst, announce.mutable_leader_announce()->mutable_epoch());
   follower.Deliver(kFirst.node, announce);
@@ -125,7 +125,7 @@ using ::testing::ElementsAre;
 
 // The calls come before the follower knows who leads. That it hears all nodes says nothing about the leader.
 TEST(ReplicaFollower, CommandsWaitUntilAnOldLeaderHasNamedTodaysRules) {
-  Follower follower;
+  LoneFollower follower;
   follower.SubmitEachKind();
   follower.Hear(NodeId{2}, "0.6.0");
   follower.Hear(kFirst.node, "0.6.0");
@@ -141,7 +141,7 @@ TEST(ReplicaFollower, CommandsWaitUntilAnOldLeaderHasNamedTodaysRules) {
 
 TEST(ReplicaFollower, NothingWaitsOnceTheLeaderOrTheStateHasTodaysRules) {
   for (const bool kept : {false, true}) {
-    Follower follower(kept ? queue::kApplyVersionOldest : 0);
+    LoneFollower follower(kept ? queue::kApplyVersionOldest : 0);
     follower.SubmitEachKind();
     follower.Hear(kFirst.node, kept ? "0.6.0" : "0.7.0");
     EXPECT_THAT(follower.forwarded,
