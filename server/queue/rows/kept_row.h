@@ -1,4 +1,4 @@
-// The rows of a queue's history (rows.h, machine/history.h). Keys have the complement of a task's number, so that a
+// The rows of a queue's history (rows.h, state/history.h). Keys have the complement of a task's number, so that a
 // scan finds the newest first.
 #ifndef FILA_SERVER_QUEUE_ROWS_KEPT_ROW_H_
 #define FILA_SERVER_QUEUE_ROWS_KEPT_ROW_H_

@@ -1,4 +1,4 @@
-// A lane's turn (machine/task_picker.h). The lane has none, waits for its turn, or is parked.
+// A lane's turn (task_picker.h). The lane has none, waits for its turn, or is parked.
 #ifndef FILA_SERVER_QUEUE_ROWS_LANE_TURN_H_
 #define FILA_SERVER_QUEUE_ROWS_LANE_TURN_H_
 

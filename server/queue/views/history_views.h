@@ -1,4 +1,4 @@
-// Reads the ended tasks that a queue keeps (machine/history.h).
+// Reads the ended tasks that a queue keeps (state/history.h).
 #ifndef FILA_SERVER_QUEUE_VIEWS_HISTORY_VIEWS_H_
 #define FILA_SERVER_QUEUE_VIEWS_HISTORY_VIEWS_H_
 

@@ -1,35 +1,34 @@
 // The inside of a Replica: one class, with one source file for each topic.
 //
 //   core.cc           Step: dispatches events, runs the parts of a step in order, sets the timer
-//   durability.cc     rule 0: writes records to the journal; sends PROMISE and PREPARE_OK once these are synced
-//   formation.cc      rule 0a: blank nodes form a cluster
-//   configuration.cc  rules 14, 20: learns who votes, and commits a change
-//   membership.cc     rules 14, 20: proposes to add, remove or replace a voter
-//   guard_actions.cc  rules 14, 21: does what divergence/ has decided
-//   introductions.cc  rule 22: learns the addresses of new nodes
-//   recovery.cc       rule 23: lets all disks vote again when too few voters are left
-//   heartbeats.cc     rule 1: heartbeats, links, quorum connectivity
-//   election.cc       rules 2-3: suspicion, Bully, prevote
-//   candidate.cc      rules 4-7: collects promises for an epoch, and adopts a log
-//   fetch.cc          rule 6: gets single entries from peers, to complete that log or to repair damage
-//   staging.cc        rules 7-8: keeps entries next to the log until they are complete, then adopts them
-//   follower.cc       rules 8, 10, 12: SYNC, PREPARE, entries in doubt
-//   state_copy.cc     rule 8: continues the log after a task state that was copied from another node
+//   durability.cc     writes records to the journal; sends PROMISE and PREPARE_OK once these are synced
+//   formation.cc      blank nodes form a cluster
+//   configuration.cc  rules "Lost disks", "Changing the voters": learns who votes, and commits a change
+//   membership.cc     the same rules: proposes to add, remove or replace a voter
+//   guard_actions.cc  does what divergence/ has decided
+//   introductions.cc  rule "Introductions": learns the addresses of new nodes
+//   recovery.cc       rule "Recovery": lets all disks vote again when too few voters are left
+//   heartbeats.cc     rule "Heartbeats": links, and whether they reach a quorum
+//   election.cc       rules "Bully", "Prevote": suspects the leader, and nominates another
+//   candidate.cc      rules "Promising", "Choosing the log": collects promises for an epoch, and adopts a log
+//   fetch.cc          gets single entries from peers, to complete that log or to repair damage
+//   staging.cc        rule "Adopting it": keeps entries next to the log until they are complete, then adopts them
+//   follower.cc       rules "Bringing the others in step", "Prepare", "Doubt": takes SYNC and PREPARE
+//   state_copy.cc     continues the log after a task state that was copied from another node
 //   leader.cc         rules "Prepare", "Commit": proposes entries, and commits them
-//   applying.cc       rule 11: hands committed entries to the state machine
+//   applying.cc       hands committed entries to the state machine
 //   journal_reads.cc  reads entries that are no longer in memory
-//   handover.cc       rules 15-16: leadership moves to another node while all are up
+//   handover.cc       rules "Preemption", "Handover": leadership moves to another node while all are up
 //   view.cc           what the rest of the node and tests see
 //
 // These parts stand alone, and see only what they are given:
 //
-//   state_copier.h    rule 8: copies a task state if this node's is too old, differs or is damaged
-//   time_sync.h       rule 17: estimates the leader's clock, and continues it after a restart
-//   status.h          the cluster status that people see
-//   advice.h          what is wrong with the nodes, and what an operator should do
-//   divergence/       rules 14, 21: decides whose data this node believes, its own included
+//   state_copier.h    copies a task state if this node's is too old, differs or is damaged
+//   time_sync.h       rule "Cluster time": estimates the leader's clock, and continues it after a restart
+//   status/           the cluster status that people see, and advice for operators
+//   divergence/       rules "Older copies", "Another history": decides whose data this node believes, its own included
 //   replication/      rule "Prepare": sends entries and the commit index to the followers; asks through ReplicatorHost
-//   links/            rule 19: sends messages to the other nodes; reports through LinkObserver
+//   links/            rule "Routes": sends messages to the other nodes; reports through LinkObserver
 //   calls/            client calls; they use this class through Protocol
 //
 // To see how the parts work together, start with On(Drained&) in core.cc. Most other handlers only note what happened.
