@@ -23,7 +23,7 @@ FORMS = {rf"\.code = {CODE},\s+\.reason = {REASON}": "",
          rf"WARNING_KIND_\w+:\s+return make\(\s*{REASON}": "OK",
          rf'CONFIGURATION_STATUS_\w+,\s+{REASON},(?:\s+"[^"]*")+(?:,\s+{CODE})?': "FAILED_PRECONDITION"}
 # So that a new way can't hide a reason, every other string in capitals in these folders counts as one too.
-FOLDERS = {"api", "gateway", "requests", "rest"}
+FOLDERS = [f"server/frontend/{name}" for name in ("grpc", "http/api", "legacy_json", "shared/requests")]
 NOT_REASONS = re.compile(r"GET|POST|PATCH|DELETE|TYPE_\w*|ID|GROUP|OTHER|INVALID_ARGUMENT|RESOURCE_EXHAUSTED")
 
 
@@ -35,7 +35,8 @@ def reasons_in_server(top: pathlib.Path) -> dict[str, set[str]]:
         for form, default in FORMS.items():
             for found in re.finditer(form, source):
                 reasons[found["reason"]].add(found.groupdict().get("code") or default)
-        for word in re.findall(REASON if path.parent.name in FOLDERS else rf"reason = {REASON}", source):
+        makes_errors = any(path.is_relative_to(top / folder) for folder in FOLDERS)
+        for word in re.findall(REASON if makes_errors else rf"reason = {REASON}", source):
             if not NOT_REASONS.fullmatch(word):
                 reasons.setdefault(word, set())
     return dict(reasons)
