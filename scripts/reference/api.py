@@ -92,7 +92,7 @@ class Page:
         self.calls = {f"{name}.{call.name}": call
                       for name, service in self.services.items() for call in service.proto.method}
         if unmatched := sorted(self.calls.keys() ^ self.rules.keys()):
-            raise ValueError(f"the protos and server/frontend/shared/access/methods.cc disagree about {', '.join(unmatched)}")
+            raise ValueError(f"the protos and access/methods.cc disagree about {', '.join(unmatched)}")
         self.headings = {*self.services, *self.messages, *self.enums, *(call.name for call in self.calls.values())}
 
     def describe(self, part: Part) -> str:

@@ -15,6 +15,7 @@ from harness import PROGRAMS, TOP, Failed, run
 from reference import api, errors, log
 
 ERRORS = "server/frontend/shared/requests/errors.cc"
+METHODS = "server/frontend/shared/access/methods.cc"
 ELECTION = "server/replica/core/election.cc"
 # Changes that a generator must refuse: the generator, a file, its old and new text, and a part of the complaint.
 GAPS = {
@@ -23,7 +24,7 @@ GAPS = {
     "AReasonWithoutACode": (errors, ERRORS, '"QUEUE_FULL"', 'Make("QUEUE_FULL")', "no code for QUEUE_FULL"),
     "AdviceWithoutAReason": (errors, ERRORS, '"QUEUE_FULL"', '"OVERLOADED"', "no longer has QUEUE_FULL"),
     "ACallWithoutAComment": (api, "protos/fila/v1/queue.proto", "  rpc Ack(", "\n  rpc Ack(", "Ack has no comment"),
-    "ACallWithoutARule": (api, "server/frontend/shared/access/methods.cc", "fila.v1.QueueService.Ack", "", "QueueService.Ack"),
+    "ACallWithoutARule": (api, METHODS, "fila.v1.QueueService.Ack", "", "QueueService.Ack"),
     "ANewEvent": (log, "server/filad/main.cc", "namespace {", 'LOG(INFO) << "odd";', "does not explain odd"),
     "ANewEventOfTheProtocol": (log, ELECTION, '"leader_timeout"', '"odd"', "does not explain odd"),
     "AnEventInANewForm": (log, "common/base/invariant.cc", "namespace {", 'Say("odd key=1");', "does not explain odd"),

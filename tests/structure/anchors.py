@@ -34,7 +34,8 @@ def cited_rules_exist(tree):
     for path in sorted(path for path in tree if path.endswith((".h", ".cc"))):
         comments = " ".join(re.findall(r"// *(.*)", tree[path]))
         for cited in re.findall(r'\b[Rr]ules? ((?:"[^"]+"(?:, | and )?)+)', comments):
-            yield from (f'{path}: no rule is called "{name}"' for name in re.findall(r'"([^"]+)"', cited) if name not in names)
+            for name in sorted(set(re.findall(r'"([^"]+)"', cited)) - names):
+                yield f'{path}: no rule is called "{name}"'
 
 
 def alerts_name_their_runbooks(tree):

@@ -11,6 +11,7 @@ FOLDER_FILES_MAX = 40
 NESTED = ("server/", "client/python/fila/", "tests/simulation/")
 SOURCES = (".h", ".cc", ".py", ".js", ".css")
 PYTHON = "client/python/"
+JS_IMPORT = re.compile(r"""\b(?:from|import)[\s(]*["'](\.[^"']*)""")
 
 
 def nested_sources(tree):
@@ -38,12 +39,12 @@ def files_used_by(path, text):
     if path.endswith(".py"):
         return [f"{module}.py" for module in python_imports(path, text)]
     if path.endswith(".js"):
-        return [os.path.normpath(f"{path}/../{name}") for name in re.findall(r"""\b(?:from|import)[\s(]*["'](\.[^"']*)""", text)]
+        return [os.path.normpath(f"{path}/../{name}") for name in JS_IMPORT.findall(text)]
     return re.findall(r'^#include "([^"]+)"', text, re.MULTILINE)
 
 
 def part_of(path):
-    """Its folder. But a public module of the Python package keeps its place whatever it needs, so it counts by itself."""
+    """Its folder. But a public Python module keeps its place whatever it imports, so it counts by itself."""
     folder = os.path.dirname(path)
     return path if folder == PYTHON + "fila" else folder
 
@@ -52,7 +53,8 @@ def includes_point_one_way(tree):
     """No folder uses one that uses it, even through others. It reports one circle at a time."""
     uses = collections.defaultdict(set)
     for path in nested_sources(tree):
-        uses[part_of(path)] |= {part_of(used) for used in files_used_by(path, tree[path]) if used in tree} - {part_of(path)}
+        parts = {part_of(used) for used in files_used_by(path, tree[path]) if used in tree}
+        uses[part_of(path)] |= parts - {part_of(path)}
     try:
         graphlib.TopologicalSorter({part: sorted(used) for part, used in uses.items()}).prepare()
     except graphlib.CycleError as error:
