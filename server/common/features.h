@@ -27,6 +27,10 @@ inline constexpr Feature kOwnReasons = {
     .level = 6, .name = "Reasons and stack traces for single leases", .since = "0.7.0", .apply_version = 10};
 inline constexpr Feature kReusedIds = {
     .level = 6, .name = "New tasks with the ids of cancelled or dead ones", .since = "0.7.0", .apply_version = 10};
+inline constexpr Feature kGroupWeights = {
+    .level = 6, .name = "Weights of groups", .since = "0.7.0", .apply_version = 10};
+inline constexpr Feature kFullGroups = {
+    .level = 6, .name = "Limits on the tasks of groups", .since = "0.7.0", .apply_version = 10};
 
 // The member with the lowest level, as last reported.
 struct OldestMember {

@@ -44,7 +44,8 @@ namespace fila::queue {
 // 10: a new call can use the id of a cancelled task or a dead letter again; a late ack counts; a queue's ttl counts
 //    from the first due time; one task of a key is leased at a time, and a newer one replaces its dead letter; a batch
 //    can spare leases; tasks have a webhook id; a lease can forbid a retry; dead letters don't count towards max_tasks;
-//    each lease of a nack can have its own reason and stack trace.
+//    each lease of a nack can have its own reason and stack trace; groups share the workers by their weights, count their
+//    failed tasks, and can be full; a task that has saved a new checkpoint resumes.
 inline constexpr uint32_t kApplyVersion = 10;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
@@ -119,6 +120,10 @@ inline constexpr uint32_t kApplyVersionOfWebhookIds = 10;
 inline constexpr uint32_t kApplyVersionOfNoRetry = 10;
 inline constexpr uint32_t kApplyVersionOfUncountedDead = 10;
 inline constexpr uint32_t kApplyVersionOfOwnReasons = 10;
+inline constexpr uint32_t kApplyVersionOfShares = 10;
+inline constexpr uint32_t kApplyVersionOfGroupFailures = 10;
+inline constexpr uint32_t kApplyVersionOfFullGroups = 10;
+inline constexpr uint32_t kApplyVersionOfResuming = 10;
 // No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.
 inline constexpr uint32_t kApplyVersionKept = 5;
 constexpr uint8_t FormatOfKeptVersion(uint32_t version) { return static_cast<uint8_t>(version + 1); }

@@ -435,8 +435,11 @@ type QueueSettings struct {
 	KeepDone *durationpb.Duration `protobuf:"bytes,17,opt,name=keep_done,json=keepDone,proto3" json:"keep_done,omitempty"`
 	// When the history has more bytes than this, its oldest tasks go. They don't count towards max_bytes. 0: 1 GiB.
 	KeepDoneBytes *uint64 `protobuf:"varint,18,opt,name=keep_done_bytes,json=keepDoneBytes,proto3,oneof" json:"keep_done_bytes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// As max_tasks, for each group. A full group refuses only its own new tasks. Tasks without a group are not limited.
+	// 0: no limit.
+	MaxTasksPerGroup *uint64 `protobuf:"varint,19,opt,name=max_tasks_per_group,json=maxTasksPerGroup,proto3,oneof" json:"max_tasks_per_group,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *QueueSettings) Reset() {
@@ -591,6 +594,13 @@ func (x *QueueSettings) GetKeepDone() *durationpb.Duration {
 func (x *QueueSettings) GetKeepDoneBytes() uint64 {
 	if x != nil && x.KeepDoneBytes != nil {
 		return *x.KeepDoneBytes
+	}
+	return 0
+}
+
+func (x *QueueSettings) GetMaxTasksPerGroup() uint64 {
+	if x != nil && x.MaxTasksPerGroup != nil {
+		return *x.MaxTasksPerGroup
 	}
 	return 0
 }
@@ -3486,6 +3496,8 @@ type Cause struct {
 	ExampleTaskId string `protobuf:"bytes,7,opt,name=example_task_id,json=exampleTaskId,proto3" json:"example_task_id,omitempty"`
 	// Its reason.
 	ExampleReason string `protobuf:"bytes,8,opt,name=example_reason,json=exampleReason,proto3" json:"example_reason,omitempty"`
+	// The groups with the most of these tasks, the largest first. At most 10.
+	Groups        []*GroupFailures `protobuf:"bytes,9,rep,name=groups,proto3" json:"groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3576,6 +3588,13 @@ func (x *Cause) GetExampleReason() string {
 	return ""
 }
 
+func (x *Cause) GetGroups() []*GroupFailures {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
 // Why the tasks of a queue failed. If there are thousands, they are counted in parts, while the queue goes on
 // working. Those that die meanwhile are left out.
 type ListCausesResponse struct {
@@ -3664,7 +3683,9 @@ type ListFailuresRequest struct {
 	// Look at about this many tasks at most. The queues take turns, each with its newest tasks first. 0 means 100,000.
 	MaxTasks uint32 `protobuf:"varint,5,opt,name=max_tasks,json=maxTasks,proto3" json:"max_tasks,omitempty"`
 	// Default: linearizable.
-	Consistency   ReadConsistency `protobuf:"varint,6,opt,name=consistency,proto3,enum=fila.v1.ReadConsistency" json:"consistency,omitempty"`
+	Consistency ReadConsistency `protobuf:"varint,6,opt,name=consistency,proto3,enum=fila.v1.ReadConsistency" json:"consistency,omitempty"`
+	// Only the tasks of this group.
+	Group         string `protobuf:"bytes,7,opt,name=group,proto3" json:"group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3741,6 +3762,77 @@ func (x *ListFailuresRequest) GetConsistency() ReadConsistency {
 	return ReadConsistency_READ_CONSISTENCY_UNSPECIFIED
 }
 
+func (x *ListFailuresRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+// One group's part of a Cause or Failure.
+type GroupFailures struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The group.
+	Group string `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	// Its dead letters with this cause.
+	Dead uint64 `protobuf:"varint,2,opt,name=dead,proto3" json:"dead,omitempty"`
+	// Its retries with this cause.
+	Retrying      uint64 `protobuf:"varint,3,opt,name=retrying,proto3" json:"retrying,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupFailures) Reset() {
+	*x = GroupFailures{}
+	mi := &file_fila_v1_admin_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupFailures) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupFailures) ProtoMessage() {}
+
+func (x *GroupFailures) ProtoReflect() protoreflect.Message {
+	mi := &file_fila_v1_admin_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupFailures.ProtoReflect.Descriptor instead.
+func (*GroupFailures) Descriptor() ([]byte, []int) {
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *GroupFailures) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *GroupFailures) GetDead() uint64 {
+	if x != nil {
+		return x.Dead
+	}
+	return 0
+}
+
+func (x *GroupFailures) GetRetrying() uint64 {
+	if x != nil {
+		return x.Retrying
+	}
+	return 0
+}
+
 // One queue's part of a Failure.
 type QueueFailures struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3756,7 +3848,7 @@ type QueueFailures struct {
 
 func (x *QueueFailures) Reset() {
 	*x = QueueFailures{}
-	mi := &file_fila_v1_admin_proto_msgTypes[37]
+	mi := &file_fila_v1_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3768,7 +3860,7 @@ func (x *QueueFailures) String() string {
 func (*QueueFailures) ProtoMessage() {}
 
 func (x *QueueFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[37]
+	mi := &file_fila_v1_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3781,7 +3873,7 @@ func (x *QueueFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueFailures.ProtoReflect.Descriptor instead.
 func (*QueueFailures) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{37}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *QueueFailures) GetQueue() string {
@@ -3829,14 +3921,16 @@ type Failure struct {
 	// The one with the most tasks first. At most 10, unless the request has a `cause`.
 	Queues []*QueueFailures `protobuf:"bytes,10,rep,name=queues,proto3" json:"queues,omitempty"`
 	// How many queues have it.
-	TotalQueues   uint32 `protobuf:"varint,11,opt,name=total_queues,json=totalQueues,proto3" json:"total_queues,omitempty"`
+	TotalQueues uint32 `protobuf:"varint,11,opt,name=total_queues,json=totalQueues,proto3" json:"total_queues,omitempty"`
+	// As in Cause. Groups with the same name count as one, whatever their queues are.
+	Groups        []*GroupFailures `protobuf:"bytes,12,rep,name=groups,proto3" json:"groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fila_v1_admin_proto_msgTypes[38]
+	mi := &file_fila_v1_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3848,7 +3942,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[38]
+	mi := &file_fila_v1_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3861,7 +3955,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{38}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Failure) GetKind() string {
@@ -3941,6 +4035,13 @@ func (x *Failure) GetTotalQueues() uint32 {
 	return 0
 }
 
+func (x *Failure) GetGroups() []*GroupFailures {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
 // Why tasks have failed. Those that have succeeded since, or were cancelled, are not counted.
 type ListFailuresResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3964,7 +4065,7 @@ type ListFailuresResponse struct {
 
 func (x *ListFailuresResponse) Reset() {
 	*x = ListFailuresResponse{}
-	mi := &file_fila_v1_admin_proto_msgTypes[39]
+	mi := &file_fila_v1_admin_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3976,7 +4077,7 @@ func (x *ListFailuresResponse) String() string {
 func (*ListFailuresResponse) ProtoMessage() {}
 
 func (x *ListFailuresResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[39]
+	mi := &file_fila_v1_admin_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3989,7 +4090,7 @@ func (x *ListFailuresResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFailuresResponse.ProtoReflect.Descriptor instead.
 func (*ListFailuresResponse) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{39}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListFailuresResponse) GetFailures() []*Failure {
@@ -4054,7 +4155,7 @@ type FindTaskRequest struct {
 
 func (x *FindTaskRequest) Reset() {
 	*x = FindTaskRequest{}
-	mi := &file_fila_v1_admin_proto_msgTypes[40]
+	mi := &file_fila_v1_admin_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4066,7 +4167,7 @@ func (x *FindTaskRequest) String() string {
 func (*FindTaskRequest) ProtoMessage() {}
 
 func (x *FindTaskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[40]
+	mi := &file_fila_v1_admin_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4079,7 +4180,7 @@ func (x *FindTaskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindTaskRequest.ProtoReflect.Descriptor instead.
 func (*FindTaskRequest) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{40}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FindTaskRequest) GetTaskId() string {
@@ -4111,7 +4212,7 @@ type FindTaskResponse struct {
 
 func (x *FindTaskResponse) Reset() {
 	*x = FindTaskResponse{}
-	mi := &file_fila_v1_admin_proto_msgTypes[41]
+	mi := &file_fila_v1_admin_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4123,7 +4224,7 @@ func (x *FindTaskResponse) String() string {
 func (*FindTaskResponse) ProtoMessage() {}
 
 func (x *FindTaskResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[41]
+	mi := &file_fila_v1_admin_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4136,7 +4237,7 @@ func (x *FindTaskResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindTaskResponse.ProtoReflect.Descriptor instead.
 func (*FindTaskResponse) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{41}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FindTaskResponse) GetTasks() []*Task {
@@ -4176,14 +4277,18 @@ type ListGroupsRequest struct {
 	// List all groups, in pages, by name. total_groups is then 0.
 	ByName bool `protobuf:"varint,6,opt,name=by_name,json=byName,proto3" json:"by_name,omitempty"`
 	// With by_name: empty, or the next_page_token of the previous response.
-	PageToken     string `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageToken string `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// Only groups that have retries or dead letters. Without by_name, the one with the most of them comes first.
+	OnlyFailing bool `protobuf:"varint,8,opt,name=only_failing,json=onlyFailing,proto3" json:"only_failing,omitempty"`
+	// With `group`, instead of `queue`: list that group in each queue that has it, and for which the caller has `admin`.
+	AllQueues     bool `protobuf:"varint,9,opt,name=all_queues,json=allQueues,proto3" json:"all_queues,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListGroupsRequest) Reset() {
 	*x = ListGroupsRequest{}
-	mi := &file_fila_v1_admin_proto_msgTypes[42]
+	mi := &file_fila_v1_admin_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4195,7 +4300,7 @@ func (x *ListGroupsRequest) String() string {
 func (*ListGroupsRequest) ProtoMessage() {}
 
 func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[42]
+	mi := &file_fila_v1_admin_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4208,7 +4313,7 @@ func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{42}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ListGroupsRequest) GetQueue() string {
@@ -4260,6 +4365,20 @@ func (x *ListGroupsRequest) GetPageToken() string {
 	return ""
 }
 
+func (x *ListGroupsRequest) GetOnlyFailing() bool {
+	if x != nil {
+		return x.OnlyFailing
+	}
+	return false
+}
+
+func (x *ListGroupsRequest) GetAllQueues() bool {
+	if x != nil {
+		return x.AllQueues
+	}
+	return false
+}
+
 // A group with its counts, over all priorities.
 type GroupSummary struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4274,14 +4393,21 @@ type GroupSummary struct {
 	// Its own settings. Absent if it has none.
 	Settings *GroupSettings `protobuf:"bytes,5,opt,name=settings,proto3" json:"settings,omitempty"`
 	// What holds the whole group now: a pause, a snooze, its rate or its limit. Names no tasks.
-	WaitsFor      []*WaitReason `protobuf:"bytes,6,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
+	WaitsFor []*WaitReason `protobuf:"bytes,6,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
+	// Of its tasks, those that have failed and are being retried. Absent while the tasks of an older release's data are
+	// being counted.
+	Retrying *uint64 `protobuf:"varint,7,opt,name=retrying,proto3,oneof" json:"retrying,omitempty"`
+	// Of its tasks, the dead letters. Absent when `retrying` is.
+	Dead *uint64 `protobuf:"varint,8,opt,name=dead,proto3,oneof" json:"dead,omitempty"`
+	// Its queue.
+	Queue         string `protobuf:"bytes,9,opt,name=queue,proto3" json:"queue,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GroupSummary) Reset() {
 	*x = GroupSummary{}
-	mi := &file_fila_v1_admin_proto_msgTypes[43]
+	mi := &file_fila_v1_admin_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4293,7 +4419,7 @@ func (x *GroupSummary) String() string {
 func (*GroupSummary) ProtoMessage() {}
 
 func (x *GroupSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[43]
+	mi := &file_fila_v1_admin_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4306,7 +4432,7 @@ func (x *GroupSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSummary.ProtoReflect.Descriptor instead.
 func (*GroupSummary) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{43}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *GroupSummary) GetGroup() string {
@@ -4351,6 +4477,27 @@ func (x *GroupSummary) GetWaitsFor() []*WaitReason {
 	return nil
 }
 
+func (x *GroupSummary) GetRetrying() uint64 {
+	if x != nil && x.Retrying != nil {
+		return *x.Retrying
+	}
+	return 0
+}
+
+func (x *GroupSummary) GetDead() uint64 {
+	if x != nil && x.Dead != nil {
+		return *x.Dead
+	}
+	return 0
+}
+
+func (x *GroupSummary) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
 // The fullest groups of a queue. If it has thousands, they are counted in parts, while the queue goes on working.
 type ListGroupsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4369,7 +4516,7 @@ type ListGroupsResponse struct {
 
 func (x *ListGroupsResponse) Reset() {
 	*x = ListGroupsResponse{}
-	mi := &file_fila_v1_admin_proto_msgTypes[44]
+	mi := &file_fila_v1_admin_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4381,7 +4528,7 @@ func (x *ListGroupsResponse) String() string {
 func (*ListGroupsResponse) ProtoMessage() {}
 
 func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[44]
+	mi := &file_fila_v1_admin_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4394,7 +4541,7 @@ func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{44}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ListGroupsResponse) GetGroups() []*GroupSummary {
@@ -4434,14 +4581,19 @@ type GroupSettings struct {
 	MaxLeased *uint32 `protobuf:"varint,2,opt,name=max_leased,json=maxLeased,proto3,oneof" json:"max_leased,omitempty"`
 	// None of its tasks is delivered. New ones are accepted, and leased ones can be finished. Setting this to false also
 	// ends a snooze of the whole group, but the snoozed task itself keeps waiting.
-	Paused        *bool `protobuf:"varint,3,opt,name=paused,proto3,oneof" json:"paused,omitempty"`
+	Paused *bool `protobuf:"varint,3,opt,name=paused,proto3,oneof" json:"paused,omitempty"`
+	// Its share of the workers while several groups have ready tasks: 1-100. A group with weight 3 gets three times as many
+	// slots as one with weight 1, which is the default.
+	Weight *uint32 `protobuf:"varint,4,opt,name=weight,proto3,oneof" json:"weight,omitempty"`
+	// Replaces the queue's max_tasks_per_group. 0: no limit.
+	MaxTasks      *uint64 `protobuf:"varint,5,opt,name=max_tasks,json=maxTasks,proto3,oneof" json:"max_tasks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GroupSettings) Reset() {
 	*x = GroupSettings{}
-	mi := &file_fila_v1_admin_proto_msgTypes[45]
+	mi := &file_fila_v1_admin_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4453,7 +4605,7 @@ func (x *GroupSettings) String() string {
 func (*GroupSettings) ProtoMessage() {}
 
 func (x *GroupSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[45]
+	mi := &file_fila_v1_admin_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4466,7 +4618,7 @@ func (x *GroupSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSettings.ProtoReflect.Descriptor instead.
 func (*GroupSettings) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{45}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *GroupSettings) GetRate() *Rate {
@@ -4490,6 +4642,20 @@ func (x *GroupSettings) GetPaused() bool {
 	return false
 }
 
+func (x *GroupSettings) GetWeight() uint32 {
+	if x != nil && x.Weight != nil {
+		return *x.Weight
+	}
+	return 0
+}
+
+func (x *GroupSettings) GetMaxTasks() uint64 {
+	if x != nil && x.MaxTasks != nil {
+		return *x.MaxTasks
+	}
+	return 0
+}
+
 // Changes the settings of one group.
 type UpdateGroupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4508,7 +4674,7 @@ type UpdateGroupRequest struct {
 
 func (x *UpdateGroupRequest) Reset() {
 	*x = UpdateGroupRequest{}
-	mi := &file_fila_v1_admin_proto_msgTypes[46]
+	mi := &file_fila_v1_admin_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4520,7 +4686,7 @@ func (x *UpdateGroupRequest) String() string {
 func (*UpdateGroupRequest) ProtoMessage() {}
 
 func (x *UpdateGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[46]
+	mi := &file_fila_v1_admin_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4533,7 +4699,7 @@ func (x *UpdateGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateGroupRequest.ProtoReflect.Descriptor instead.
 func (*UpdateGroupRequest) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{46}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *UpdateGroupRequest) GetQueue() string {
@@ -4577,7 +4743,7 @@ type UpdateGroupResponse struct {
 
 func (x *UpdateGroupResponse) Reset() {
 	*x = UpdateGroupResponse{}
-	mi := &file_fila_v1_admin_proto_msgTypes[47]
+	mi := &file_fila_v1_admin_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4589,7 +4755,7 @@ func (x *UpdateGroupResponse) String() string {
 func (*UpdateGroupResponse) ProtoMessage() {}
 
 func (x *UpdateGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[47]
+	mi := &file_fila_v1_admin_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4602,7 +4768,7 @@ func (x *UpdateGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateGroupResponse.ProtoReflect.Descriptor instead.
 func (*UpdateGroupResponse) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{47}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *UpdateGroupResponse) GetSettings() *GroupSettings {
@@ -4637,7 +4803,7 @@ type TaskSelection struct {
 
 func (x *TaskSelection) Reset() {
 	*x = TaskSelection{}
-	mi := &file_fila_v1_admin_proto_msgTypes[48]
+	mi := &file_fila_v1_admin_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4649,7 +4815,7 @@ func (x *TaskSelection) String() string {
 func (*TaskSelection) ProtoMessage() {}
 
 func (x *TaskSelection) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[48]
+	mi := &file_fila_v1_admin_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4662,7 +4828,7 @@ func (x *TaskSelection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskSelection.ProtoReflect.Descriptor instead.
 func (*TaskSelection) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{48}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *TaskSelection) GetTaskIds() []string {
@@ -4706,7 +4872,7 @@ type CancelTasksRequest struct {
 
 func (x *CancelTasksRequest) Reset() {
 	*x = CancelTasksRequest{}
-	mi := &file_fila_v1_admin_proto_msgTypes[49]
+	mi := &file_fila_v1_admin_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4718,7 +4884,7 @@ func (x *CancelTasksRequest) String() string {
 func (*CancelTasksRequest) ProtoMessage() {}
 
 func (x *CancelTasksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[49]
+	mi := &file_fila_v1_admin_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4731,7 +4897,7 @@ func (x *CancelTasksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTasksRequest.ProtoReflect.Descriptor instead.
 func (*CancelTasksRequest) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{49}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *CancelTasksRequest) GetQueue() string {
@@ -4763,7 +4929,7 @@ type CancelTasksResponse struct {
 
 func (x *CancelTasksResponse) Reset() {
 	*x = CancelTasksResponse{}
-	mi := &file_fila_v1_admin_proto_msgTypes[50]
+	mi := &file_fila_v1_admin_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4775,7 +4941,7 @@ func (x *CancelTasksResponse) String() string {
 func (*CancelTasksResponse) ProtoMessage() {}
 
 func (x *CancelTasksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[50]
+	mi := &file_fila_v1_admin_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4788,7 +4954,7 @@ func (x *CancelTasksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTasksResponse.ProtoReflect.Descriptor instead.
 func (*CancelTasksResponse) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{50}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *CancelTasksResponse) GetCancelled() uint64 {
@@ -4825,7 +4991,7 @@ type ReleaseTasksRequest struct {
 
 func (x *ReleaseTasksRequest) Reset() {
 	*x = ReleaseTasksRequest{}
-	mi := &file_fila_v1_admin_proto_msgTypes[51]
+	mi := &file_fila_v1_admin_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4837,7 +5003,7 @@ func (x *ReleaseTasksRequest) String() string {
 func (*ReleaseTasksRequest) ProtoMessage() {}
 
 func (x *ReleaseTasksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[51]
+	mi := &file_fila_v1_admin_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4850,7 +5016,7 @@ func (x *ReleaseTasksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseTasksRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseTasksRequest) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{51}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ReleaseTasksRequest) GetQueue() string {
@@ -4882,7 +5048,7 @@ type ReleaseTasksResponse struct {
 
 func (x *ReleaseTasksResponse) Reset() {
 	*x = ReleaseTasksResponse{}
-	mi := &file_fila_v1_admin_proto_msgTypes[52]
+	mi := &file_fila_v1_admin_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4894,7 +5060,7 @@ func (x *ReleaseTasksResponse) String() string {
 func (*ReleaseTasksResponse) ProtoMessage() {}
 
 func (x *ReleaseTasksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[52]
+	mi := &file_fila_v1_admin_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4907,7 +5073,7 @@ func (x *ReleaseTasksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseTasksResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseTasksResponse) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{52}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ReleaseTasksResponse) GetReleased() uint64 {
@@ -4944,7 +5110,7 @@ type RunTasksRequest struct {
 
 func (x *RunTasksRequest) Reset() {
 	*x = RunTasksRequest{}
-	mi := &file_fila_v1_admin_proto_msgTypes[53]
+	mi := &file_fila_v1_admin_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4956,7 +5122,7 @@ func (x *RunTasksRequest) String() string {
 func (*RunTasksRequest) ProtoMessage() {}
 
 func (x *RunTasksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[53]
+	mi := &file_fila_v1_admin_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4969,7 +5135,7 @@ func (x *RunTasksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunTasksRequest.ProtoReflect.Descriptor instead.
 func (*RunTasksRequest) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{53}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RunTasksRequest) GetQueue() string {
@@ -5001,7 +5167,7 @@ type RunTasksResponse struct {
 
 func (x *RunTasksResponse) Reset() {
 	*x = RunTasksResponse{}
-	mi := &file_fila_v1_admin_proto_msgTypes[54]
+	mi := &file_fila_v1_admin_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5013,7 +5179,7 @@ func (x *RunTasksResponse) String() string {
 func (*RunTasksResponse) ProtoMessage() {}
 
 func (x *RunTasksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[54]
+	mi := &file_fila_v1_admin_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5026,7 +5192,7 @@ func (x *RunTasksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunTasksResponse.ProtoReflect.Descriptor instead.
 func (*RunTasksResponse) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{54}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RunTasksResponse) GetStarted() uint64 {
@@ -5082,7 +5248,7 @@ type RedriveTasksRequest struct {
 
 func (x *RedriveTasksRequest) Reset() {
 	*x = RedriveTasksRequest{}
-	mi := &file_fila_v1_admin_proto_msgTypes[55]
+	mi := &file_fila_v1_admin_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5094,7 +5260,7 @@ func (x *RedriveTasksRequest) String() string {
 func (*RedriveTasksRequest) ProtoMessage() {}
 
 func (x *RedriveTasksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[55]
+	mi := &file_fila_v1_admin_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5107,7 +5273,7 @@ func (x *RedriveTasksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveTasksRequest.ProtoReflect.Descriptor instead.
 func (*RedriveTasksRequest) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{55}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RedriveTasksRequest) GetQueue() string {
@@ -5195,7 +5361,7 @@ type RedriveTasksResponse struct {
 
 func (x *RedriveTasksResponse) Reset() {
 	*x = RedriveTasksResponse{}
-	mi := &file_fila_v1_admin_proto_msgTypes[56]
+	mi := &file_fila_v1_admin_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5207,7 +5373,7 @@ func (x *RedriveTasksResponse) String() string {
 func (*RedriveTasksResponse) ProtoMessage() {}
 
 func (x *RedriveTasksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[56]
+	mi := &file_fila_v1_admin_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5220,7 +5386,7 @@ func (x *RedriveTasksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveTasksResponse.ProtoReflect.Descriptor instead.
 func (*RedriveTasksResponse) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{56}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RedriveTasksResponse) GetRedriven() uint64 {
@@ -5284,7 +5450,7 @@ type RerunTaskRequest struct {
 
 func (x *RerunTaskRequest) Reset() {
 	*x = RerunTaskRequest{}
-	mi := &file_fila_v1_admin_proto_msgTypes[57]
+	mi := &file_fila_v1_admin_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5296,7 +5462,7 @@ func (x *RerunTaskRequest) String() string {
 func (*RerunTaskRequest) ProtoMessage() {}
 
 func (x *RerunTaskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[57]
+	mi := &file_fila_v1_admin_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5309,7 +5475,7 @@ func (x *RerunTaskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RerunTaskRequest.ProtoReflect.Descriptor instead.
 func (*RerunTaskRequest) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{57}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RerunTaskRequest) GetQueue() string {
@@ -5362,7 +5528,7 @@ type RerunTaskResponse struct {
 
 func (x *RerunTaskResponse) Reset() {
 	*x = RerunTaskResponse{}
-	mi := &file_fila_v1_admin_proto_msgTypes[58]
+	mi := &file_fila_v1_admin_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5374,7 +5540,7 @@ func (x *RerunTaskResponse) String() string {
 func (*RerunTaskResponse) ProtoMessage() {}
 
 func (x *RerunTaskResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[58]
+	mi := &file_fila_v1_admin_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5387,7 +5553,7 @@ func (x *RerunTaskResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RerunTaskResponse.ProtoReflect.Descriptor instead.
 func (*RerunTaskResponse) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{58}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RerunTaskResponse) GetTaskId() string {
@@ -5424,7 +5590,7 @@ type EraseTasksRequest struct {
 
 func (x *EraseTasksRequest) Reset() {
 	*x = EraseTasksRequest{}
-	mi := &file_fila_v1_admin_proto_msgTypes[59]
+	mi := &file_fila_v1_admin_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5436,7 +5602,7 @@ func (x *EraseTasksRequest) String() string {
 func (*EraseTasksRequest) ProtoMessage() {}
 
 func (x *EraseTasksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[59]
+	mi := &file_fila_v1_admin_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5449,7 +5615,7 @@ func (x *EraseTasksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseTasksRequest.ProtoReflect.Descriptor instead.
 func (*EraseTasksRequest) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{59}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *EraseTasksRequest) GetQueue() string {
@@ -5481,7 +5647,7 @@ type EraseTasksResponse struct {
 
 func (x *EraseTasksResponse) Reset() {
 	*x = EraseTasksResponse{}
-	mi := &file_fila_v1_admin_proto_msgTypes[60]
+	mi := &file_fila_v1_admin_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5493,7 +5659,7 @@ func (x *EraseTasksResponse) String() string {
 func (*EraseTasksResponse) ProtoMessage() {}
 
 func (x *EraseTasksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_admin_proto_msgTypes[60]
+	mi := &file_fila_v1_admin_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5506,7 +5672,7 @@ func (x *EraseTasksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseTasksResponse.ProtoReflect.Descriptor instead.
 func (*EraseTasksResponse) Descriptor() ([]byte, []int) {
-	return file_fila_v1_admin_proto_rawDescGZIP(), []int{60}
+	return file_fila_v1_admin_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *EraseTasksResponse) GetErased() uint64 {
@@ -5534,7 +5700,7 @@ var File_fila_v1_admin_proto protoreflect.FileDescriptor
 
 const file_fila_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x13fila/v1/admin.proto\x12\afila.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xba\b\n" +
+	"\x13fila/v1/admin.proto\x12\afila.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x86\t\n" +
 	"\rQueueSettings\x12@\n" +
 	"\x0elease_duration\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\rleaseDuration\x12&\n" +
 	"\fmax_attempts\x18\x02 \x01(\rH\x00R\vmaxAttempts\x88\x01\x01\x12:\n" +
@@ -5558,7 +5724,8 @@ const file_fila_v1_admin_proto_rawDesc = "" +
 	"\x14max_leased_per_group\x18\x0f \x01(\rH\x05R\x11maxLeasedPerGroup\x88\x01\x01\x123\n" +
 	"\x0erate_per_group\x18\x10 \x01(\v2\r.fila.v1.RateR\fratePerGroup\x126\n" +
 	"\tkeep_done\x18\x11 \x01(\v2\x19.google.protobuf.DurationR\bkeepDone\x12+\n" +
-	"\x0fkeep_done_bytes\x18\x12 \x01(\x04H\x06R\rkeepDoneBytes\x88\x01\x01B\x0f\n" +
+	"\x0fkeep_done_bytes\x18\x12 \x01(\x04H\x06R\rkeepDoneBytes\x88\x01\x01\x122\n" +
+	"\x13max_tasks_per_group\x18\x13 \x01(\x04H\aR\x10maxTasksPerGroup\x88\x01\x01B\x0f\n" +
 	"\r_max_attemptsB\x11\n" +
 	"\x0f_ordered_groupsB\f\n" +
 	"\n" +
@@ -5567,7 +5734,8 @@ const file_fila_v1_admin_proto_rawDesc = "" +
 	"_max_bytesB\r\n" +
 	"\v_max_leasedB\x17\n" +
 	"\x15_max_leased_per_groupB\x12\n" +
-	"\x10_keep_done_bytes\"`\n" +
+	"\x10_keep_done_bytesB\x16\n" +
+	"\x14_max_tasks_per_group\"`\n" +
 	"\x04Rate\x12\x1d\n" +
 	"\n" +
 	"per_second\x18\x01 \x01(\x01R\tperSecond\x12\x14\n" +
@@ -5840,7 +6008,7 @@ const file_fila_v1_admin_proto_rawDesc = "" +
 	"\n" +
 	"max_causes\x18\x03 \x01(\rR\tmaxCauses\x12\x1b\n" +
 	"\tmax_tasks\x18\x04 \x01(\rR\bmaxTasks\x12:\n" +
-	"\vconsistency\x18\x05 \x01(\x0e2\x18.fila.v1.ReadConsistencyR\vconsistency\"\x9e\x02\n" +
+	"\vconsistency\x18\x05 \x01(\x0e2\x18.fila.v1.ReadConsistencyR\vconsistency\"\xce\x02\n" +
 	"\x05Cause\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x18\n" +
@@ -5850,14 +6018,15 @@ const file_fila_v1_admin_proto_rawDesc = "" +
 	"first_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tfirstTime\x127\n" +
 	"\tlast_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\blastTime\x12&\n" +
 	"\x0fexample_task_id\x18\a \x01(\tR\rexampleTaskId\x12%\n" +
-	"\x0eexample_reason\x18\b \x01(\tR\rexampleReason\"\x88\x01\n" +
+	"\x0eexample_reason\x18\b \x01(\tR\rexampleReason\x12.\n" +
+	"\x06groups\x18\t \x03(\v2\x16.fila.v1.GroupFailuresR\x06groups\"\x88\x01\n" +
 	"\x12ListCausesResponse\x12&\n" +
 	"\x06causes\x18\x01 \x03(\v2\x0e.fila.v1.CauseR\x06causes\x12\x14\n" +
 	"\x05tasks\x18\x02 \x01(\x04R\x05tasks\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x03 \x01(\bR\n" +
 	"incomplete\x12\x14\n" +
-	"\x05index\x18\x04 \x01(\x04R\x05index\"\x9d\x02\n" +
+	"\x05index\x18\x04 \x01(\x04R\x05index\"\xb3\x02\n" +
 	"\x13ListFailuresRequest\x129\n" +
 	"\n" +
 	"ended_from\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\tendedFrom\x12=\n" +
@@ -5866,11 +6035,16 @@ const file_fila_v1_admin_proto_rawDesc = "" +
 	"\n" +
 	"max_causes\x18\x04 \x01(\rR\tmaxCauses\x12\x1b\n" +
 	"\tmax_tasks\x18\x05 \x01(\rR\bmaxTasks\x12:\n" +
-	"\vconsistency\x18\x06 \x01(\x0e2\x18.fila.v1.ReadConsistencyR\vconsistency\"U\n" +
+	"\vconsistency\x18\x06 \x01(\x0e2\x18.fila.v1.ReadConsistencyR\vconsistency\x12\x14\n" +
+	"\x05group\x18\a \x01(\tR\x05group\"U\n" +
+	"\rGroupFailures\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x12\n" +
+	"\x04dead\x18\x02 \x01(\x04R\x04dead\x12\x1a\n" +
+	"\bretrying\x18\x03 \x01(\x04R\bretrying\"U\n" +
 	"\rQueueFailures\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04dead\x18\x02 \x01(\x04R\x04dead\x12\x1a\n" +
-	"\bretrying\x18\x03 \x01(\x04R\bretrying\"\xa2\x03\n" +
+	"\bretrying\x18\x03 \x01(\x04R\bretrying\"\xd2\x03\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\apattern\x18\x02 \x01(\tR\apattern\x12\x12\n" +
@@ -5884,7 +6058,8 @@ const file_fila_v1_admin_proto_rawDesc = "" +
 	"\x0eexample_reason\x18\t \x01(\tR\rexampleReason\x12.\n" +
 	"\x06queues\x18\n" +
 	" \x03(\v2\x16.fila.v1.QueueFailuresR\x06queues\x12!\n" +
-	"\ftotal_queues\x18\v \x01(\rR\vtotalQueues\"\xff\x01\n" +
+	"\ftotal_queues\x18\v \x01(\rR\vtotalQueues\x12.\n" +
+	"\x06groups\x18\f \x03(\v2\x16.fila.v1.GroupFailuresR\x06groups\"\xff\x01\n" +
 	"\x14ListFailuresResponse\x12,\n" +
 	"\bfailures\x18\x01 \x03(\v2\x10.fila.v1.FailureR\bfailures\x12\x12\n" +
 	"\x04dead\x18\x02 \x01(\x04R\x04dead\x12\x1a\n" +
@@ -5903,7 +6078,7 @@ const file_fila_v1_admin_proto_rawDesc = "" +
 	"\n" +
 	"incomplete\x18\x02 \x01(\bR\n" +
 	"incomplete\x12\x14\n" +
-	"\x05index\x18\x03 \x01(\x04R\x05index\"\xfb\x01\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\"\xbd\x02\n" +
 	"\x11ListGroupsRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x1d\n" +
 	"\n" +
@@ -5913,7 +6088,10 @@ const file_fila_v1_admin_proto_rawDesc = "" +
 	"\x0fonly_restricted\x18\x05 \x01(\bR\x0eonlyRestricted\x12\x17\n" +
 	"\aby_name\x18\x06 \x01(\bR\x06byName\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\a \x01(\tR\tpageToken\"\xd7\x01\n" +
+	"page_token\x18\a \x01(\tR\tpageToken\x12!\n" +
+	"\fonly_failing\x18\b \x01(\bR\vonlyFailing\x12\x1d\n" +
+	"\n" +
+	"all_queues\x18\t \x01(\bR\tallQueues\"\xbd\x02\n" +
 	"\fGroupSummary\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
 	"\x05tasks\x18\x02 \x01(\x04R\x05tasks\x12\x14\n" +
@@ -5921,19 +6099,29 @@ const file_fila_v1_admin_proto_rawDesc = "" +
 	"\vin_progress\x18\x04 \x01(\x04R\n" +
 	"inProgress\x122\n" +
 	"\bsettings\x18\x05 \x01(\v2\x16.fila.v1.GroupSettingsR\bsettings\x120\n" +
-	"\twaits_for\x18\x06 \x03(\v2\x13.fila.v1.WaitReasonR\bwaitsFor\"\xa4\x01\n" +
+	"\twaits_for\x18\x06 \x03(\v2\x13.fila.v1.WaitReasonR\bwaitsFor\x12\x1f\n" +
+	"\bretrying\x18\a \x01(\x04H\x00R\bretrying\x88\x01\x01\x12\x17\n" +
+	"\x04dead\x18\b \x01(\x04H\x01R\x04dead\x88\x01\x01\x12\x14\n" +
+	"\x05queue\x18\t \x01(\tR\x05queueB\v\n" +
+	"\t_retryingB\a\n" +
+	"\x05_dead\"\xa4\x01\n" +
 	"\x12ListGroupsResponse\x12-\n" +
 	"\x06groups\x18\x01 \x03(\v2\x15.fila.v1.GroupSummaryR\x06groups\x12!\n" +
 	"\ftotal_groups\x18\x02 \x01(\x04R\vtotalGroups\x12\x14\n" +
 	"\x05index\x18\x03 \x01(\x04R\x05index\x12&\n" +
-	"\x0fnext_page_token\x18\x04 \x01(\tR\rnextPageToken\"\x8d\x01\n" +
+	"\x0fnext_page_token\x18\x04 \x01(\tR\rnextPageToken\"\xe5\x01\n" +
 	"\rGroupSettings\x12!\n" +
 	"\x04rate\x18\x01 \x01(\v2\r.fila.v1.RateR\x04rate\x12\"\n" +
 	"\n" +
 	"max_leased\x18\x02 \x01(\rH\x00R\tmaxLeased\x88\x01\x01\x12\x1b\n" +
-	"\x06paused\x18\x03 \x01(\bH\x01R\x06paused\x88\x01\x01B\r\n" +
+	"\x06paused\x18\x03 \x01(\bH\x01R\x06paused\x88\x01\x01\x12\x1b\n" +
+	"\x06weight\x18\x04 \x01(\rH\x02R\x06weight\x88\x01\x01\x12 \n" +
+	"\tmax_tasks\x18\x05 \x01(\x04H\x03R\bmaxTasks\x88\x01\x01B\r\n" +
 	"\v_max_leasedB\t\n" +
-	"\a_paused\"\xb1\x01\n" +
+	"\a_pausedB\t\n" +
+	"\a_weightB\f\n" +
+	"\n" +
+	"_max_tasks\"\xb1\x01\n" +
 	"\x12UpdateGroupRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x122\n" +
@@ -6095,7 +6283,7 @@ func file_fila_v1_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_fila_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_fila_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
+var file_fila_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_fila_v1_admin_proto_goTypes = []any{
 	(ReadConsistency)(0),          // 0: fila.v1.ReadConsistency
 	(ExpiredTasks)(0),             // 1: fila.v1.ExpiredTasks
@@ -6139,180 +6327,183 @@ var file_fila_v1_admin_proto_goTypes = []any{
 	(*Cause)(nil),                 // 39: fila.v1.Cause
 	(*ListCausesResponse)(nil),    // 40: fila.v1.ListCausesResponse
 	(*ListFailuresRequest)(nil),   // 41: fila.v1.ListFailuresRequest
-	(*QueueFailures)(nil),         // 42: fila.v1.QueueFailures
-	(*Failure)(nil),               // 43: fila.v1.Failure
-	(*ListFailuresResponse)(nil),  // 44: fila.v1.ListFailuresResponse
-	(*FindTaskRequest)(nil),       // 45: fila.v1.FindTaskRequest
-	(*FindTaskResponse)(nil),      // 46: fila.v1.FindTaskResponse
-	(*ListGroupsRequest)(nil),     // 47: fila.v1.ListGroupsRequest
-	(*GroupSummary)(nil),          // 48: fila.v1.GroupSummary
-	(*ListGroupsResponse)(nil),    // 49: fila.v1.ListGroupsResponse
-	(*GroupSettings)(nil),         // 50: fila.v1.GroupSettings
-	(*UpdateGroupRequest)(nil),    // 51: fila.v1.UpdateGroupRequest
-	(*UpdateGroupResponse)(nil),   // 52: fila.v1.UpdateGroupResponse
-	(*TaskSelection)(nil),         // 53: fila.v1.TaskSelection
-	(*CancelTasksRequest)(nil),    // 54: fila.v1.CancelTasksRequest
-	(*CancelTasksResponse)(nil),   // 55: fila.v1.CancelTasksResponse
-	(*ReleaseTasksRequest)(nil),   // 56: fila.v1.ReleaseTasksRequest
-	(*ReleaseTasksResponse)(nil),  // 57: fila.v1.ReleaseTasksResponse
-	(*RunTasksRequest)(nil),       // 58: fila.v1.RunTasksRequest
-	(*RunTasksResponse)(nil),      // 59: fila.v1.RunTasksResponse
-	(*RedriveTasksRequest)(nil),   // 60: fila.v1.RedriveTasksRequest
-	(*RedriveTasksResponse)(nil),  // 61: fila.v1.RedriveTasksResponse
-	(*RerunTaskRequest)(nil),      // 62: fila.v1.RerunTaskRequest
-	(*RerunTaskResponse)(nil),     // 63: fila.v1.RerunTaskResponse
-	(*EraseTasksRequest)(nil),     // 64: fila.v1.EraseTasksRequest
-	(*EraseTasksResponse)(nil),    // 65: fila.v1.EraseTasksResponse
-	nil,                           // 66: fila.v1.GetTaskResponse.HeadersEntry
-	nil,                           // 67: fila.v1.TaskFilter.HeadersEntry
-	nil,                           // 68: fila.v1.ListedTask.HeadersEntry
-	(*durationpb.Duration)(nil),   // 69: google.protobuf.Duration
-	(*fieldmaskpb.FieldMask)(nil), // 70: google.protobuf.FieldMask
-	(*timestamppb.Timestamp)(nil), // 71: google.protobuf.Timestamp
+	(*GroupFailures)(nil),         // 42: fila.v1.GroupFailures
+	(*QueueFailures)(nil),         // 43: fila.v1.QueueFailures
+	(*Failure)(nil),               // 44: fila.v1.Failure
+	(*ListFailuresResponse)(nil),  // 45: fila.v1.ListFailuresResponse
+	(*FindTaskRequest)(nil),       // 46: fila.v1.FindTaskRequest
+	(*FindTaskResponse)(nil),      // 47: fila.v1.FindTaskResponse
+	(*ListGroupsRequest)(nil),     // 48: fila.v1.ListGroupsRequest
+	(*GroupSummary)(nil),          // 49: fila.v1.GroupSummary
+	(*ListGroupsResponse)(nil),    // 50: fila.v1.ListGroupsResponse
+	(*GroupSettings)(nil),         // 51: fila.v1.GroupSettings
+	(*UpdateGroupRequest)(nil),    // 52: fila.v1.UpdateGroupRequest
+	(*UpdateGroupResponse)(nil),   // 53: fila.v1.UpdateGroupResponse
+	(*TaskSelection)(nil),         // 54: fila.v1.TaskSelection
+	(*CancelTasksRequest)(nil),    // 55: fila.v1.CancelTasksRequest
+	(*CancelTasksResponse)(nil),   // 56: fila.v1.CancelTasksResponse
+	(*ReleaseTasksRequest)(nil),   // 57: fila.v1.ReleaseTasksRequest
+	(*ReleaseTasksResponse)(nil),  // 58: fila.v1.ReleaseTasksResponse
+	(*RunTasksRequest)(nil),       // 59: fila.v1.RunTasksRequest
+	(*RunTasksResponse)(nil),      // 60: fila.v1.RunTasksResponse
+	(*RedriveTasksRequest)(nil),   // 61: fila.v1.RedriveTasksRequest
+	(*RedriveTasksResponse)(nil),  // 62: fila.v1.RedriveTasksResponse
+	(*RerunTaskRequest)(nil),      // 63: fila.v1.RerunTaskRequest
+	(*RerunTaskResponse)(nil),     // 64: fila.v1.RerunTaskResponse
+	(*EraseTasksRequest)(nil),     // 65: fila.v1.EraseTasksRequest
+	(*EraseTasksResponse)(nil),    // 66: fila.v1.EraseTasksResponse
+	nil,                           // 67: fila.v1.GetTaskResponse.HeadersEntry
+	nil,                           // 68: fila.v1.TaskFilter.HeadersEntry
+	nil,                           // 69: fila.v1.ListedTask.HeadersEntry
+	(*durationpb.Duration)(nil),   // 70: google.protobuf.Duration
+	(*fieldmaskpb.FieldMask)(nil), // 71: google.protobuf.FieldMask
+	(*timestamppb.Timestamp)(nil), // 72: google.protobuf.Timestamp
 }
 var file_fila_v1_admin_proto_depIdxs = []int32{
-	69,  // 0: fila.v1.QueueSettings.lease_duration:type_name -> google.protobuf.Duration
-	69,  // 1: fila.v1.QueueSettings.retry_delay:type_name -> google.protobuf.Duration
-	69,  // 2: fila.v1.QueueSettings.retry_delay_max:type_name -> google.protobuf.Duration
-	69,  // 3: fila.v1.QueueSettings.dedup_window:type_name -> google.protobuf.Duration
-	69,  // 4: fila.v1.QueueSettings.default_ttl:type_name -> google.protobuf.Duration
+	70,  // 0: fila.v1.QueueSettings.lease_duration:type_name -> google.protobuf.Duration
+	70,  // 1: fila.v1.QueueSettings.retry_delay:type_name -> google.protobuf.Duration
+	70,  // 2: fila.v1.QueueSettings.retry_delay_max:type_name -> google.protobuf.Duration
+	70,  // 3: fila.v1.QueueSettings.dedup_window:type_name -> google.protobuf.Duration
+	70,  // 4: fila.v1.QueueSettings.default_ttl:type_name -> google.protobuf.Duration
 	1,   // 5: fila.v1.QueueSettings.expired_tasks:type_name -> fila.v1.ExpiredTasks
-	69,  // 6: fila.v1.QueueSettings.dead_letter_retention:type_name -> google.protobuf.Duration
+	70,  // 6: fila.v1.QueueSettings.dead_letter_retention:type_name -> google.protobuf.Duration
 	6,   // 7: fila.v1.QueueSettings.rate:type_name -> fila.v1.Rate
-	69,  // 8: fila.v1.QueueSettings.time_limit:type_name -> google.protobuf.Duration
+	70,  // 8: fila.v1.QueueSettings.time_limit:type_name -> google.protobuf.Duration
 	6,   // 9: fila.v1.QueueSettings.rate_per_group:type_name -> fila.v1.Rate
-	69,  // 10: fila.v1.QueueSettings.keep_done:type_name -> google.protobuf.Duration
+	70,  // 10: fila.v1.QueueSettings.keep_done:type_name -> google.protobuf.Duration
 	5,   // 11: fila.v1.CreateQueueRequest.settings:type_name -> fila.v1.QueueSettings
 	5,   // 12: fila.v1.CreateQueueResponse.settings:type_name -> fila.v1.QueueSettings
 	5,   // 13: fila.v1.UpdateQueueRequest.settings:type_name -> fila.v1.QueueSettings
-	70,  // 14: fila.v1.UpdateQueueRequest.update_mask:type_name -> google.protobuf.FieldMask
+	71,  // 14: fila.v1.UpdateQueueRequest.update_mask:type_name -> google.protobuf.FieldMask
 	5,   // 15: fila.v1.UpdateQueueResponse.settings:type_name -> fila.v1.QueueSettings
 	2,   // 16: fila.v1.WaitReason.kind:type_name -> fila.v1.WaitKind
-	71,  // 17: fila.v1.WaitReason.until:type_name -> google.protobuf.Timestamp
+	72,  // 17: fila.v1.WaitReason.until:type_name -> google.protobuf.Timestamp
 	19,  // 18: fila.v1.WaitReason.blocking:type_name -> fila.v1.BlockingTask
 	0,   // 19: fila.v1.GetQueueStatsRequest.consistency:type_name -> fila.v1.ReadConsistency
-	69,  // 20: fila.v1.GetQueueStatsResponse.oldest_age:type_name -> google.protobuf.Duration
+	70,  // 20: fila.v1.GetQueueStatsResponse.oldest_age:type_name -> google.protobuf.Duration
 	5,   // 21: fila.v1.GetQueueStatsResponse.settings:type_name -> fila.v1.QueueSettings
 	20,  // 22: fila.v1.GetQueueStatsResponse.waits_for:type_name -> fila.v1.WaitReason
 	0,   // 23: fila.v1.ListQueuesRequest.consistency:type_name -> fila.v1.ReadConsistency
-	69,  // 24: fila.v1.QueueSummary.oldest_age:type_name -> google.protobuf.Duration
+	70,  // 24: fila.v1.QueueSummary.oldest_age:type_name -> google.protobuf.Duration
 	5,   // 25: fila.v1.QueueSummary.settings:type_name -> fila.v1.QueueSettings
 	24,  // 26: fila.v1.ListQueuesResponse.queues:type_name -> fila.v1.QueueSummary
 	5,   // 27: fila.v1.ListQueuesResponse.default_settings:type_name -> fila.v1.QueueSettings
-	71,  // 28: fila.v1.Attempt.lease_time:type_name -> google.protobuf.Timestamp
-	71,  // 29: fila.v1.Attempt.end_time:type_name -> google.protobuf.Timestamp
+	72,  // 28: fila.v1.Attempt.lease_time:type_name -> google.protobuf.Timestamp
+	72,  // 29: fila.v1.Attempt.end_time:type_name -> google.protobuf.Timestamp
 	4,   // 30: fila.v1.Attempt.end:type_name -> fila.v1.AttemptEnd
 	27,  // 31: fila.v1.Attempt.progress:type_name -> fila.v1.TaskProgress
 	3,   // 32: fila.v1.Task.state:type_name -> fila.v1.TaskState
-	71,  // 33: fila.v1.Task.enqueue_time:type_name -> google.protobuf.Timestamp
-	69,  // 34: fila.v1.Task.age:type_name -> google.protobuf.Duration
-	71,  // 35: fila.v1.Task.due_time:type_name -> google.protobuf.Timestamp
+	72,  // 33: fila.v1.Task.enqueue_time:type_name -> google.protobuf.Timestamp
+	70,  // 34: fila.v1.Task.age:type_name -> google.protobuf.Duration
+	72,  // 35: fila.v1.Task.due_time:type_name -> google.protobuf.Timestamp
 	26,  // 36: fila.v1.Task.last_attempt:type_name -> fila.v1.Attempt
-	71,  // 37: fila.v1.Task.expire_time:type_name -> google.protobuf.Timestamp
-	69,  // 38: fila.v1.Task.time_limit:type_name -> google.protobuf.Duration
+	72,  // 37: fila.v1.Task.expire_time:type_name -> google.protobuf.Timestamp
+	70,  // 38: fila.v1.Task.time_limit:type_name -> google.protobuf.Duration
 	27,  // 39: fila.v1.Task.progress:type_name -> fila.v1.TaskProgress
 	20,  // 40: fila.v1.Task.waits_for:type_name -> fila.v1.WaitReason
-	71,  // 41: fila.v1.Task.end_time:type_name -> google.protobuf.Timestamp
-	71,  // 42: fila.v1.Task.lease_time:type_name -> google.protobuf.Timestamp
+	72,  // 41: fila.v1.Task.end_time:type_name -> google.protobuf.Timestamp
+	72,  // 42: fila.v1.Task.lease_time:type_name -> google.protobuf.Timestamp
 	0,   // 43: fila.v1.GetTaskRequest.consistency:type_name -> fila.v1.ReadConsistency
 	28,  // 44: fila.v1.GetTaskResponse.task:type_name -> fila.v1.Task
 	26,  // 45: fila.v1.GetTaskResponse.attempts:type_name -> fila.v1.Attempt
-	66,  // 46: fila.v1.GetTaskResponse.headers:type_name -> fila.v1.GetTaskResponse.HeadersEntry
+	67,  // 46: fila.v1.GetTaskResponse.headers:type_name -> fila.v1.GetTaskResponse.HeadersEntry
 	0,   // 47: fila.v1.GetTaskStatusRequest.consistency:type_name -> fila.v1.ReadConsistency
 	3,   // 48: fila.v1.GetTaskStatusResponse.state:type_name -> fila.v1.TaskState
-	71,  // 49: fila.v1.GetTaskStatusResponse.enqueue_time:type_name -> google.protobuf.Timestamp
-	71,  // 50: fila.v1.GetTaskStatusResponse.due_time:type_name -> google.protobuf.Timestamp
-	71,  // 51: fila.v1.GetTaskStatusResponse.end_time:type_name -> google.protobuf.Timestamp
+	72,  // 49: fila.v1.GetTaskStatusResponse.enqueue_time:type_name -> google.protobuf.Timestamp
+	72,  // 50: fila.v1.GetTaskStatusResponse.due_time:type_name -> google.protobuf.Timestamp
+	72,  // 51: fila.v1.GetTaskStatusResponse.end_time:type_name -> google.protobuf.Timestamp
 	27,  // 52: fila.v1.GetTaskStatusResponse.progress:type_name -> fila.v1.TaskProgress
 	3,   // 53: fila.v1.TaskFilter.states:type_name -> fila.v1.TaskState
-	67,  // 54: fila.v1.TaskFilter.headers:type_name -> fila.v1.TaskFilter.HeadersEntry
-	69,  // 55: fila.v1.TaskFilter.min_age:type_name -> google.protobuf.Duration
-	69,  // 56: fila.v1.TaskFilter.max_age:type_name -> google.protobuf.Duration
-	71,  // 57: fila.v1.TaskFilter.ended_from:type_name -> google.protobuf.Timestamp
-	71,  // 58: fila.v1.TaskFilter.ended_before:type_name -> google.protobuf.Timestamp
+	68,  // 54: fila.v1.TaskFilter.headers:type_name -> fila.v1.TaskFilter.HeadersEntry
+	70,  // 55: fila.v1.TaskFilter.min_age:type_name -> google.protobuf.Duration
+	70,  // 56: fila.v1.TaskFilter.max_age:type_name -> google.protobuf.Duration
+	72,  // 57: fila.v1.TaskFilter.ended_from:type_name -> google.protobuf.Timestamp
+	72,  // 58: fila.v1.TaskFilter.ended_before:type_name -> google.protobuf.Timestamp
 	33,  // 59: fila.v1.ListTasksRequest.filter:type_name -> fila.v1.TaskFilter
 	0,   // 60: fila.v1.ListTasksRequest.consistency:type_name -> fila.v1.ReadConsistency
 	28,  // 61: fila.v1.ListedTask.task:type_name -> fila.v1.Task
-	68,  // 62: fila.v1.ListedTask.headers:type_name -> fila.v1.ListedTask.HeadersEntry
+	69,  // 62: fila.v1.ListedTask.headers:type_name -> fila.v1.ListedTask.HeadersEntry
 	36,  // 63: fila.v1.ListedTask.preview:type_name -> fila.v1.PayloadPreview
 	35,  // 64: fila.v1.ListTasksResponse.tasks:type_name -> fila.v1.ListedTask
 	33,  // 65: fila.v1.ListCausesRequest.filter:type_name -> fila.v1.TaskFilter
 	0,   // 66: fila.v1.ListCausesRequest.consistency:type_name -> fila.v1.ReadConsistency
-	71,  // 67: fila.v1.Cause.first_time:type_name -> google.protobuf.Timestamp
-	71,  // 68: fila.v1.Cause.last_time:type_name -> google.protobuf.Timestamp
-	39,  // 69: fila.v1.ListCausesResponse.causes:type_name -> fila.v1.Cause
-	71,  // 70: fila.v1.ListFailuresRequest.ended_from:type_name -> google.protobuf.Timestamp
-	71,  // 71: fila.v1.ListFailuresRequest.ended_before:type_name -> google.protobuf.Timestamp
-	0,   // 72: fila.v1.ListFailuresRequest.consistency:type_name -> fila.v1.ReadConsistency
-	71,  // 73: fila.v1.Failure.first_time:type_name -> google.protobuf.Timestamp
-	71,  // 74: fila.v1.Failure.last_time:type_name -> google.protobuf.Timestamp
-	42,  // 75: fila.v1.Failure.queues:type_name -> fila.v1.QueueFailures
-	43,  // 76: fila.v1.ListFailuresResponse.failures:type_name -> fila.v1.Failure
-	0,   // 77: fila.v1.FindTaskRequest.consistency:type_name -> fila.v1.ReadConsistency
-	28,  // 78: fila.v1.FindTaskResponse.tasks:type_name -> fila.v1.Task
-	0,   // 79: fila.v1.ListGroupsRequest.consistency:type_name -> fila.v1.ReadConsistency
-	50,  // 80: fila.v1.GroupSummary.settings:type_name -> fila.v1.GroupSettings
-	20,  // 81: fila.v1.GroupSummary.waits_for:type_name -> fila.v1.WaitReason
-	48,  // 82: fila.v1.ListGroupsResponse.groups:type_name -> fila.v1.GroupSummary
-	6,   // 83: fila.v1.GroupSettings.rate:type_name -> fila.v1.Rate
-	50,  // 84: fila.v1.UpdateGroupRequest.settings:type_name -> fila.v1.GroupSettings
-	70,  // 85: fila.v1.UpdateGroupRequest.update_mask:type_name -> google.protobuf.FieldMask
-	50,  // 86: fila.v1.UpdateGroupResponse.settings:type_name -> fila.v1.GroupSettings
-	33,  // 87: fila.v1.TaskSelection.filter:type_name -> fila.v1.TaskFilter
-	53,  // 88: fila.v1.CancelTasksRequest.selection:type_name -> fila.v1.TaskSelection
-	53,  // 89: fila.v1.ReleaseTasksRequest.selection:type_name -> fila.v1.TaskSelection
-	53,  // 90: fila.v1.RunTasksRequest.selection:type_name -> fila.v1.TaskSelection
-	33,  // 91: fila.v1.RedriveTasksRequest.filter:type_name -> fila.v1.TaskFilter
-	53,  // 92: fila.v1.EraseTasksRequest.selection:type_name -> fila.v1.TaskSelection
-	7,   // 93: fila.v1.AdminService.CreateQueue:input_type -> fila.v1.CreateQueueRequest
-	9,   // 94: fila.v1.AdminService.UpdateQueue:input_type -> fila.v1.UpdateQueueRequest
-	11,  // 95: fila.v1.AdminService.PauseQueue:input_type -> fila.v1.PauseQueueRequest
-	13,  // 96: fila.v1.AdminService.ResumeQueue:input_type -> fila.v1.ResumeQueueRequest
-	15,  // 97: fila.v1.AdminService.PurgeQueue:input_type -> fila.v1.PurgeQueueRequest
-	17,  // 98: fila.v1.AdminService.DeleteQueue:input_type -> fila.v1.DeleteQueueRequest
-	21,  // 99: fila.v1.AdminService.GetQueueStats:input_type -> fila.v1.GetQueueStatsRequest
-	23,  // 100: fila.v1.AdminService.ListQueues:input_type -> fila.v1.ListQueuesRequest
-	29,  // 101: fila.v1.AdminService.GetTask:input_type -> fila.v1.GetTaskRequest
-	31,  // 102: fila.v1.AdminService.GetTaskStatus:input_type -> fila.v1.GetTaskStatusRequest
-	34,  // 103: fila.v1.AdminService.ListTasks:input_type -> fila.v1.ListTasksRequest
-	38,  // 104: fila.v1.AdminService.ListCauses:input_type -> fila.v1.ListCausesRequest
-	41,  // 105: fila.v1.AdminService.ListFailures:input_type -> fila.v1.ListFailuresRequest
-	45,  // 106: fila.v1.AdminService.FindTask:input_type -> fila.v1.FindTaskRequest
-	47,  // 107: fila.v1.AdminService.ListGroups:input_type -> fila.v1.ListGroupsRequest
-	51,  // 108: fila.v1.AdminService.UpdateGroup:input_type -> fila.v1.UpdateGroupRequest
-	54,  // 109: fila.v1.AdminService.CancelTasks:input_type -> fila.v1.CancelTasksRequest
-	56,  // 110: fila.v1.AdminService.ReleaseTasks:input_type -> fila.v1.ReleaseTasksRequest
-	58,  // 111: fila.v1.AdminService.RunTasks:input_type -> fila.v1.RunTasksRequest
-	60,  // 112: fila.v1.AdminService.RedriveTasks:input_type -> fila.v1.RedriveTasksRequest
-	62,  // 113: fila.v1.AdminService.RerunTask:input_type -> fila.v1.RerunTaskRequest
-	64,  // 114: fila.v1.AdminService.EraseTasks:input_type -> fila.v1.EraseTasksRequest
-	8,   // 115: fila.v1.AdminService.CreateQueue:output_type -> fila.v1.CreateQueueResponse
-	10,  // 116: fila.v1.AdminService.UpdateQueue:output_type -> fila.v1.UpdateQueueResponse
-	12,  // 117: fila.v1.AdminService.PauseQueue:output_type -> fila.v1.PauseQueueResponse
-	14,  // 118: fila.v1.AdminService.ResumeQueue:output_type -> fila.v1.ResumeQueueResponse
-	16,  // 119: fila.v1.AdminService.PurgeQueue:output_type -> fila.v1.PurgeQueueResponse
-	18,  // 120: fila.v1.AdminService.DeleteQueue:output_type -> fila.v1.DeleteQueueResponse
-	22,  // 121: fila.v1.AdminService.GetQueueStats:output_type -> fila.v1.GetQueueStatsResponse
-	25,  // 122: fila.v1.AdminService.ListQueues:output_type -> fila.v1.ListQueuesResponse
-	30,  // 123: fila.v1.AdminService.GetTask:output_type -> fila.v1.GetTaskResponse
-	32,  // 124: fila.v1.AdminService.GetTaskStatus:output_type -> fila.v1.GetTaskStatusResponse
-	37,  // 125: fila.v1.AdminService.ListTasks:output_type -> fila.v1.ListTasksResponse
-	40,  // 126: fila.v1.AdminService.ListCauses:output_type -> fila.v1.ListCausesResponse
-	44,  // 127: fila.v1.AdminService.ListFailures:output_type -> fila.v1.ListFailuresResponse
-	46,  // 128: fila.v1.AdminService.FindTask:output_type -> fila.v1.FindTaskResponse
-	49,  // 129: fila.v1.AdminService.ListGroups:output_type -> fila.v1.ListGroupsResponse
-	52,  // 130: fila.v1.AdminService.UpdateGroup:output_type -> fila.v1.UpdateGroupResponse
-	55,  // 131: fila.v1.AdminService.CancelTasks:output_type -> fila.v1.CancelTasksResponse
-	57,  // 132: fila.v1.AdminService.ReleaseTasks:output_type -> fila.v1.ReleaseTasksResponse
-	59,  // 133: fila.v1.AdminService.RunTasks:output_type -> fila.v1.RunTasksResponse
-	61,  // 134: fila.v1.AdminService.RedriveTasks:output_type -> fila.v1.RedriveTasksResponse
-	63,  // 135: fila.v1.AdminService.RerunTask:output_type -> fila.v1.RerunTaskResponse
-	65,  // 136: fila.v1.AdminService.EraseTasks:output_type -> fila.v1.EraseTasksResponse
-	115, // [115:137] is the sub-list for method output_type
-	93,  // [93:115] is the sub-list for method input_type
-	93,  // [93:93] is the sub-list for extension type_name
-	93,  // [93:93] is the sub-list for extension extendee
-	0,   // [0:93] is the sub-list for field type_name
+	72,  // 67: fila.v1.Cause.first_time:type_name -> google.protobuf.Timestamp
+	72,  // 68: fila.v1.Cause.last_time:type_name -> google.protobuf.Timestamp
+	42,  // 69: fila.v1.Cause.groups:type_name -> fila.v1.GroupFailures
+	39,  // 70: fila.v1.ListCausesResponse.causes:type_name -> fila.v1.Cause
+	72,  // 71: fila.v1.ListFailuresRequest.ended_from:type_name -> google.protobuf.Timestamp
+	72,  // 72: fila.v1.ListFailuresRequest.ended_before:type_name -> google.protobuf.Timestamp
+	0,   // 73: fila.v1.ListFailuresRequest.consistency:type_name -> fila.v1.ReadConsistency
+	72,  // 74: fila.v1.Failure.first_time:type_name -> google.protobuf.Timestamp
+	72,  // 75: fila.v1.Failure.last_time:type_name -> google.protobuf.Timestamp
+	43,  // 76: fila.v1.Failure.queues:type_name -> fila.v1.QueueFailures
+	42,  // 77: fila.v1.Failure.groups:type_name -> fila.v1.GroupFailures
+	44,  // 78: fila.v1.ListFailuresResponse.failures:type_name -> fila.v1.Failure
+	0,   // 79: fila.v1.FindTaskRequest.consistency:type_name -> fila.v1.ReadConsistency
+	28,  // 80: fila.v1.FindTaskResponse.tasks:type_name -> fila.v1.Task
+	0,   // 81: fila.v1.ListGroupsRequest.consistency:type_name -> fila.v1.ReadConsistency
+	51,  // 82: fila.v1.GroupSummary.settings:type_name -> fila.v1.GroupSettings
+	20,  // 83: fila.v1.GroupSummary.waits_for:type_name -> fila.v1.WaitReason
+	49,  // 84: fila.v1.ListGroupsResponse.groups:type_name -> fila.v1.GroupSummary
+	6,   // 85: fila.v1.GroupSettings.rate:type_name -> fila.v1.Rate
+	51,  // 86: fila.v1.UpdateGroupRequest.settings:type_name -> fila.v1.GroupSettings
+	71,  // 87: fila.v1.UpdateGroupRequest.update_mask:type_name -> google.protobuf.FieldMask
+	51,  // 88: fila.v1.UpdateGroupResponse.settings:type_name -> fila.v1.GroupSettings
+	33,  // 89: fila.v1.TaskSelection.filter:type_name -> fila.v1.TaskFilter
+	54,  // 90: fila.v1.CancelTasksRequest.selection:type_name -> fila.v1.TaskSelection
+	54,  // 91: fila.v1.ReleaseTasksRequest.selection:type_name -> fila.v1.TaskSelection
+	54,  // 92: fila.v1.RunTasksRequest.selection:type_name -> fila.v1.TaskSelection
+	33,  // 93: fila.v1.RedriveTasksRequest.filter:type_name -> fila.v1.TaskFilter
+	54,  // 94: fila.v1.EraseTasksRequest.selection:type_name -> fila.v1.TaskSelection
+	7,   // 95: fila.v1.AdminService.CreateQueue:input_type -> fila.v1.CreateQueueRequest
+	9,   // 96: fila.v1.AdminService.UpdateQueue:input_type -> fila.v1.UpdateQueueRequest
+	11,  // 97: fila.v1.AdminService.PauseQueue:input_type -> fila.v1.PauseQueueRequest
+	13,  // 98: fila.v1.AdminService.ResumeQueue:input_type -> fila.v1.ResumeQueueRequest
+	15,  // 99: fila.v1.AdminService.PurgeQueue:input_type -> fila.v1.PurgeQueueRequest
+	17,  // 100: fila.v1.AdminService.DeleteQueue:input_type -> fila.v1.DeleteQueueRequest
+	21,  // 101: fila.v1.AdminService.GetQueueStats:input_type -> fila.v1.GetQueueStatsRequest
+	23,  // 102: fila.v1.AdminService.ListQueues:input_type -> fila.v1.ListQueuesRequest
+	29,  // 103: fila.v1.AdminService.GetTask:input_type -> fila.v1.GetTaskRequest
+	31,  // 104: fila.v1.AdminService.GetTaskStatus:input_type -> fila.v1.GetTaskStatusRequest
+	34,  // 105: fila.v1.AdminService.ListTasks:input_type -> fila.v1.ListTasksRequest
+	38,  // 106: fila.v1.AdminService.ListCauses:input_type -> fila.v1.ListCausesRequest
+	41,  // 107: fila.v1.AdminService.ListFailures:input_type -> fila.v1.ListFailuresRequest
+	46,  // 108: fila.v1.AdminService.FindTask:input_type -> fila.v1.FindTaskRequest
+	48,  // 109: fila.v1.AdminService.ListGroups:input_type -> fila.v1.ListGroupsRequest
+	52,  // 110: fila.v1.AdminService.UpdateGroup:input_type -> fila.v1.UpdateGroupRequest
+	55,  // 111: fila.v1.AdminService.CancelTasks:input_type -> fila.v1.CancelTasksRequest
+	57,  // 112: fila.v1.AdminService.ReleaseTasks:input_type -> fila.v1.ReleaseTasksRequest
+	59,  // 113: fila.v1.AdminService.RunTasks:input_type -> fila.v1.RunTasksRequest
+	61,  // 114: fila.v1.AdminService.RedriveTasks:input_type -> fila.v1.RedriveTasksRequest
+	63,  // 115: fila.v1.AdminService.RerunTask:input_type -> fila.v1.RerunTaskRequest
+	65,  // 116: fila.v1.AdminService.EraseTasks:input_type -> fila.v1.EraseTasksRequest
+	8,   // 117: fila.v1.AdminService.CreateQueue:output_type -> fila.v1.CreateQueueResponse
+	10,  // 118: fila.v1.AdminService.UpdateQueue:output_type -> fila.v1.UpdateQueueResponse
+	12,  // 119: fila.v1.AdminService.PauseQueue:output_type -> fila.v1.PauseQueueResponse
+	14,  // 120: fila.v1.AdminService.ResumeQueue:output_type -> fila.v1.ResumeQueueResponse
+	16,  // 121: fila.v1.AdminService.PurgeQueue:output_type -> fila.v1.PurgeQueueResponse
+	18,  // 122: fila.v1.AdminService.DeleteQueue:output_type -> fila.v1.DeleteQueueResponse
+	22,  // 123: fila.v1.AdminService.GetQueueStats:output_type -> fila.v1.GetQueueStatsResponse
+	25,  // 124: fila.v1.AdminService.ListQueues:output_type -> fila.v1.ListQueuesResponse
+	30,  // 125: fila.v1.AdminService.GetTask:output_type -> fila.v1.GetTaskResponse
+	32,  // 126: fila.v1.AdminService.GetTaskStatus:output_type -> fila.v1.GetTaskStatusResponse
+	37,  // 127: fila.v1.AdminService.ListTasks:output_type -> fila.v1.ListTasksResponse
+	40,  // 128: fila.v1.AdminService.ListCauses:output_type -> fila.v1.ListCausesResponse
+	45,  // 129: fila.v1.AdminService.ListFailures:output_type -> fila.v1.ListFailuresResponse
+	47,  // 130: fila.v1.AdminService.FindTask:output_type -> fila.v1.FindTaskResponse
+	50,  // 131: fila.v1.AdminService.ListGroups:output_type -> fila.v1.ListGroupsResponse
+	53,  // 132: fila.v1.AdminService.UpdateGroup:output_type -> fila.v1.UpdateGroupResponse
+	56,  // 133: fila.v1.AdminService.CancelTasks:output_type -> fila.v1.CancelTasksResponse
+	58,  // 134: fila.v1.AdminService.ReleaseTasks:output_type -> fila.v1.ReleaseTasksResponse
+	60,  // 135: fila.v1.AdminService.RunTasks:output_type -> fila.v1.RunTasksResponse
+	62,  // 136: fila.v1.AdminService.RedriveTasks:output_type -> fila.v1.RedriveTasksResponse
+	64,  // 137: fila.v1.AdminService.RerunTask:output_type -> fila.v1.RerunTaskResponse
+	66,  // 138: fila.v1.AdminService.EraseTasks:output_type -> fila.v1.EraseTasksResponse
+	117, // [117:139] is the sub-list for method output_type
+	95,  // [95:117] is the sub-list for method input_type
+	95,  // [95:95] is the sub-list for extension type_name
+	95,  // [95:95] is the sub-list for extension extendee
+	0,   // [0:95] is the sub-list for field type_name
 }
 
 func init() { file_fila_v1_admin_proto_init() }
@@ -6325,14 +6516,15 @@ func file_fila_v1_admin_proto_init() {
 	file_fila_v1_admin_proto_msgTypes[19].OneofWrappers = []any{}
 	file_fila_v1_admin_proto_msgTypes[25].OneofWrappers = []any{}
 	file_fila_v1_admin_proto_msgTypes[28].OneofWrappers = []any{}
-	file_fila_v1_admin_proto_msgTypes[45].OneofWrappers = []any{}
+	file_fila_v1_admin_proto_msgTypes[44].OneofWrappers = []any{}
+	file_fila_v1_admin_proto_msgTypes[46].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fila_v1_admin_proto_rawDesc), len(file_fila_v1_admin_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   64,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -96,7 +96,7 @@ type AdminServiceClient interface {
 	FindTask(ctx context.Context, in *FindTaskRequest, opts ...grpc.CallOption) (*FindTaskResponse, error)
 	// Lists the groups of a queue that have the most tasks.
 	ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error)
-	// Gives one group a rate or limit of its own, or pauses or resumes it. The group need not have tasks. Its settings
+	// Gives one group its own weight, rate or limits, or pauses or resumes it. The group need not have tasks. Its settings
 	// stay until they are reset or the queue is deleted.
 	UpdateGroup(ctx context.Context, in *UpdateGroupRequest, opts ...grpc.CallOption) (*UpdateGroupResponse, error)
 	// Cancels tasks in any state. A cancelled task is never delivered again, and the ack of a worker that has it gets
@@ -397,7 +397,7 @@ type AdminServiceServer interface {
 	FindTask(context.Context, *FindTaskRequest) (*FindTaskResponse, error)
 	// Lists the groups of a queue that have the most tasks.
 	ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error)
-	// Gives one group a rate or limit of its own, or pauses or resumes it. The group need not have tasks. Its settings
+	// Gives one group its own weight, rate or limits, or pauses or resumes it. The group need not have tasks. Its settings
 	// stay until they are reset or the queue is deleted.
 	UpdateGroup(context.Context, *UpdateGroupRequest) (*UpdateGroupResponse, error)
 	// Cancels tasks in any state. A cancelled task is never delivered again, and the ack of a worker that has it gets

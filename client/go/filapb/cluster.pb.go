@@ -2227,7 +2227,9 @@ type AffectedQueue struct {
 	// How many of its tasks the problem affects.
 	Tasks uint64 `protobuf:"varint,2,opt,name=tasks,proto3" json:"tasks,omitempty"`
 	// Its figures in a sentence, for people.
-	Text          string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	Text string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	// The group that has most of these tasks, if there is one.
+	Group         string `protobuf:"bytes,4,opt,name=group,proto3" json:"group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2279,6 +2281,13 @@ func (x *AffectedQueue) GetTasks() uint64 {
 func (x *AffectedQueue) GetText() string {
 	if x != nil {
 		return x.Text
+	}
+	return ""
+}
+
+func (x *AffectedQueue) GetGroup() string {
+	if x != nil {
+		return x.Group
 	}
 	return ""
 }
@@ -2614,11 +2623,12 @@ const file_fila_v1_cluster_proto_rawDesc = "" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x16\n" +
 	"\x06detail\x18\x05 \x01(\tR\x06detail\x12\x16\n" +
 	"\x06logged\x18\x06 \x01(\bR\x06logged\"\x12\n" +
-	"\x10GetHealthRequest\"O\n" +
+	"\x10GetHealthRequest\"e\n" +
 	"\rAffectedQueue\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05tasks\x18\x02 \x01(\x04R\x05tasks\x12\x12\n" +
-	"\x04text\x18\x03 \x01(\tR\x04text\"\x81\x02\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\x12\x14\n" +
+	"\x05group\x18\x04 \x01(\tR\x05group\"\x81\x02\n" +
 	"\rHealthProblem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12*\n" +
 	"\x05level\x18\x02 \x01(\x0e2\x14.fila.v1.HealthLevelR\x05level\x12\x14\n" +

@@ -2,6 +2,7 @@
 #ifndef FILA_SERVER_QUEUE_ROWS_GROUP_ROW_H_
 #define FILA_SERVER_QUEUE_ROWS_GROUP_ROW_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -11,11 +12,15 @@
 
 namespace fila::queue {
 
+inline constexpr uint32_t kGroupWeightMax = 100;
+
 // The default stands for a group without a row.
 struct GroupRow {
   bool has_settings() const {
-    return settings.has_deliveries_per_1000s() || settings.has_max_leased() || settings.paused();
+    return settings.has_deliveries_per_1000s() || settings.has_max_leased() || settings.paused() ||
+           settings.has_weight() || settings.has_max_tasks();
   }
+  uint32_t weight() const { return std::clamp<uint32_t>(settings.weight(), 1, kGroupWeightMax); }
   // When its rate allows the next delivery; 0 if it did when the row was written.
   int64_t next_us() const { return bucket.NextUs(written_us); }
   bool stopped() const { return settings.paused() || snoozed_until_us != 0; }

@@ -12,6 +12,10 @@ constexpr int kPriorityBits = 4;
 constexpr uint64_t kWithRotation = uint64_t{1} << 32;
 // Added to the number of a queue that has retries. Their counts follow it.
 constexpr uint64_t kWithRetries = uint64_t{1} << 32;
+// The same for tasks that resume.
+constexpr uint64_t kWithResuming = uint64_t{1} << 33;
+// Added to the `lanes` of a lane that has a streak or failed tasks.
+constexpr uint64_t kWithCounts = uint64_t{1} << 33;
 
 void WriteRotation(const RotationRow& rotation, RowWriter* writer) {
   writer->Varint(rotation.tasks << 1 | (rotation.rests ? 1U : 0U));
@@ -84,7 +88,8 @@ HistoryRow ReadHistoryRow(RowReader* reader) {
 
 void Encode(const QueueRow& row, std::string* out) {
   RowWriter writer(out);
-  writer.Varint(row.number | (row.retries.tasks != 0 ? kWithRetries : 0));
+  writer.Varint(row.number | (row.retries.tasks != 0 ? kWithRetries : 0) | (row.resuming != 0 ? kWithResuming : 0));
+  if (row.resuming != 0) writer.Varint(row.resuming);
   if (row.retries.tasks != 0) {
     writer.Varint(row.retries.tasks);
     writer.Varint(row.retries.delayed);
@@ -141,6 +146,7 @@ QueueRow DecodeQueue(std::string_view bytes) {
   QueueRow row;
   const uint64_t number = reader.Varint();
   row.number = static_cast<uint32_t>(number);
+  if ((number & kWithResuming) != 0) row.resuming = reader.Varint();
   if ((number & kWithRetries) != 0) {
     row.retries = {.tasks = reader.Varint(), .delayed = reader.Varint(), .successes = reader.Varint()};
   }
@@ -191,7 +197,8 @@ QueueRow DecodeQueue(std::string_view bytes) {
 void Encode(const LaneRow& row, std::string* out) {
   RowWriter writer(out);
   const bool rotates = !row.rotation.empty() || row.others_next;
-  writer.Varint(row.lanes | (rotates ? kWithRotation : 0));
+  const bool counts = row.streak != 0 || row.retrying != 0 || row.dead != 0;
+  writer.Varint(row.lanes | (rotates ? kWithRotation : 0) | (counts ? kWithCounts : 0));
   writer.Varint(row.suspects << kPriorityBits | row.priority);
   writer.Varint(row.tasks);
   writer.Varint(row.ready);
@@ -201,6 +208,11 @@ void Encode(const LaneRow& row, std::string* out) {
   if (rotates) {
     WriteRotation(row.rotation, &writer);
     writer.Byte(row.others_next ? 1 : 0);
+  }
+  if (counts) {
+    writer.Varint(row.streak);
+    writer.Varint(row.retrying);
+    writer.Varint(row.dead);
   }
   out->append(row.group);
 }
@@ -222,6 +234,11 @@ LaneRow DecodeLane(std::string_view bytes) {
   if ((lanes & kWithRotation) != 0) {
     row.rotation = ReadRotationRow(&reader);
     row.others_next = reader.Byte() != 0;
+  }
+  if ((lanes & kWithCounts) != 0) {
+    row.streak = static_cast<uint32_t>(reader.Varint());
+    row.retrying = reader.Varint();
+    row.dead = reader.Varint();
   }
   row.group = reader.rest();
   return row;

@@ -148,6 +148,7 @@ constexpr RowTraits DescribeKind(RowKind kind) {
     case RowKind::kAttempts:      return {kNumber, kByKey,   kOften, kYes, ShiftAttempts, "tasks"};
     case RowKind::kDead:          return {kNumber, kScanned, kOnce,  kYes, HasNoTimes,    "tasks"};
     case RowKind::kRetrying:      return {kNumber, kScanned, kOnce,  kYes, HasNoTimes,    "tasks"};
+    case RowKind::kResuming:      return {kNumber, kScanned, kOnce,  kYes, HasNoTimes,    "tasks"};
     case RowKind::kRestore:       return {kOther,  kByKey,   kOften, kNo,  HasNoTimes,    "counters"};
     case RowKind::kSchedule:      return {kOther,  kScanned, kOften, kYes, HasNoTimes,    "schedules"};
     case RowKind::kTickDue:       return {kOther,  kScanned, kOften, kYes, HasNoTimes,    "schedules"};

@@ -212,12 +212,17 @@ void Encode(const MetaRow& row, std::string* out) {
   writer.Varint(row.kept_version);
   writer.Varint(row.sweeps);
   writer.Varint(row.sweep_from);
-  if (row.group_due_us != kNever || row.retry_review.has_value())
-    writer.Varint(static_cast<uint64_t>(row.group_due_us));
-  if (!row.retry_review.has_value()) return;
-  writer.String(row.retry_review->queue);
-  writer.Varint(row.retry_review->from);
-  writer.Varint(row.retry_review->to);
+  const bool reviews = row.retry_review.has_value() || row.failure_review.has_value();
+  if (row.group_due_us != kNever || reviews) writer.Varint(static_cast<uint64_t>(row.group_due_us));
+  if (!reviews) return;
+  const RetryReviewRow retries = row.retry_review.value_or(RetryReviewRow());  // a real one has a `to`
+  writer.String(retries.queue);
+  writer.Varint(retries.from);
+  writer.Varint(retries.to);
+  if (!row.failure_review.has_value()) return;
+  writer.String(row.failure_review->queue);
+  writer.Byte(row.failure_review->in_dead ? 1 : 0);
+  writer.Varint(row.failure_review->from);
 }
 
 MetaRow DecodeMeta(std::string_view bytes) {
@@ -254,6 +259,9 @@ MetaRow DecodeMeta(std::string_view bytes) {
   if (!reader.empty()) row.group_due_us = static_cast<int64_t>(reader.Varint());
   if (reader.empty()) return row;
   row.retry_review = {.queue = std::string(reader.String()), .from = reader.Varint(), .to = reader.Varint()};
+  if (row.retry_review->to == 0) row.retry_review.reset();
+  if (reader.empty()) return row;
+  row.failure_review = {.queue = std::string(reader.String()), .in_dead = reader.Byte() != 0, .from = reader.Varint()};
   return row;
 }
 

@@ -26,12 +26,13 @@
 //   e queue sequence         a task that has failed and is being retried
 //   d queue ~number          an ended task in the queue's history. Its rows of kinds P, c, A and a stay until it goes
 //   i queue hash ~number     leads to it from its id, or from its group
+//   q queue sequence         a ready task that resumes, with its lane. It also has a row of kind R (resuming.h)
 //   u queue era order        a ready suspect, by priority, attempt and sequence, with its lane. `era` is the queue's
 //                            `removed_below`
 //   G lane                   a lane: the tasks of a queue with one priority and group, if it is not 0 and none
 //   J lanes priority group   its number. `lanes` is a number for all lanes of a queue; a purge gives it a new one
 //   I lanes priority turn    a lane that can deliver a task; the lowest turn of the highest priority is next. Parked
-//                            lanes come last (lane_turn.h)
+//                            lanes come last, and active ones have no such row (lane_turn.h)
 //   g queue group            a group that has settings of its own, is snoozed, or has used some of its rate
 //   h wake-time queue group  when such a group opens, or may be forgotten
 //   k queue key              the task that a new one with this key replaces
@@ -131,6 +132,7 @@ enum class RowKind : char {
   kHeld = 'p',
   kCall = 'b',
   kReusedId = 'x',
+  kResuming = 'q',
 };
 
 // How many of a task's newest attempts are remembered, and how much of a nack's reason. This keeps the row below 16 KB.
@@ -180,7 +182,7 @@ std::string_view LaneNameKey(uint32_t lanes, uint32_t priority, std::string_view
 // For kTask, kOutcome, kRefusal, kCall, kReusedId, kGroup, kReplaceable, kDelivered and kRunning.
 std::string_view NameKey(RowKind kind, uint32_t queue, std::string_view name, std::string* key);
 std::string_view TaskKey(uint32_t queue, std::string_view task_id, std::string* key);
-// For kLine, kReturned, kRotation, kLater, kContent, kAttempts and kDead.
+// For kLine, kReturned, kRotation, kLater, kContent, kAttempts, kDead, kRetrying and kResuming.
 std::string_view SequenceKey(RowKind kind, uint32_t queue, uint64_t sequence, std::string* key);
 std::string_view HeldKey(uint32_t queue, std::string_view replace_key, uint64_t sequence, std::string* key);
 std::string_view TurnKey(uint32_t lanes, uint32_t priority, uint64_t turn, std::string* key);
@@ -198,6 +200,13 @@ struct RetryReviewRow {
   std::string queue = {};  // those before it, by name, are done
   uint64_t from = 0;       // its next place
   uint64_t to = 0;         // tasks from this place on are newer than the index
+};
+
+// How far the failed tasks of older versions have been counted in their lanes (failure_review.h).
+struct FailureReviewRow {
+  std::string queue = {};  // those before it, by name, are done
+  bool in_dead = false;    // its retries are done
+  uint64_t from = 0;       // its next place
 };
 
 // The state machine's counters, and how far it has applied the log.
@@ -218,6 +227,7 @@ struct MetaRow {
   uint32_t sweep_from = 0;         // the first of them from this queue on is next
   int64_t group_due_us = kNever;   // no row of kind kGroupDue is earlier
   std::optional<RetryReviewRow> retry_review;
+  std::optional<FailureReviewRow> failure_review;
 
   // Rows of kind kForgetDue before this are never read again. During a restore, they come before these counters.
   int64_t forgotten_until_us() const { return next_queue == 1 ? 0 : forget_due_us; }
@@ -317,6 +327,7 @@ struct QueueRow {
   uint64_t growth = 0;  // bytes that its workers have added to a low disk (disk_limit.h)
   int64_t held_us = 0;  // since then, that has stopped its deliveries; 0: it has not
   RetryCounts retries;
+  uint64_t resuming = 0;  // rows of kind kResuming
 
   // Ready tasks without priority and group, except suspects.
   uint64_t plain_ready() const { return ready - laned - suspects; }
@@ -355,6 +366,9 @@ struct LaneRow {
   std::string_view group;
   RotationRow rotation = {};  // `ready` counts these
   bool others_next = false;   // a suspect that must take turns got the last delivery that its rate allowed
+  uint32_t streak = 0;        // deliveries in its present turn, which has as many as its group's weight
+  uint64_t retrying = 0;      // of `tasks`; see Counted
+  uint64_t dead = 0;          // the same
 };
 void Encode(const LaneRow& row, std::string* out);
 LaneRow DecodeLane(std::string_view bytes);
@@ -364,6 +378,9 @@ enum class Suspicion : uint8_t { kNone = 0, kExpired = 1, kTimedOut = 2 };
 
 // Why a task was cancelled that no call has named, apart from its ttl and its key.
 enum class Removal : uint8_t { kNone = 0, kPurged = 1, kRetention = 2 };
+
+// In which count of its lane a failed task is. One of an older version is in none until failure_review.h reaches it.
+enum class Counted : uint8_t { kNot = 0, kRetrying = 1, kDead = 2 };
 
 // How far a worker is with a task.
 struct ProgressRow {
@@ -431,6 +448,10 @@ struct TaskRow : RowOptions {
   bool held = false;            // delayed: only until the task that is leased with its key is done
   bool brought_back = false;    // has a key, and took a cancelled task's id. Replaced: so did its successor
   bool displaced = false;       // replaced by such a task, which may be an older version
+  Counted counted = Counted::kNot;
+  bool advanced = false;      // leased: its worker has saved a new checkpoint
+  bool resumes = false;       // it waits to go on from such a checkpoint, or was leased to do so (resuming.h)
+  uint8_t quick_returns = 0;  // how many times in a row it has resumed after a very short lease
   // Views into the decoded bytes, or into the command.
   std::string_view worker_id;       // leased: who has it; ended: who acked it by name
   std::string_view request_id;      // leased

@@ -18,7 +18,11 @@ enum class TailTag : uint8_t {
   kWebhookId = 6,
   kDisplaced = 7,
   kBroughtBack = 8,
-  kNoRetry = 9
+  kNoRetry = 9,
+  kCounted = 10,
+  kAdvanced = 11,
+  kResumes = 12,
+  kQuickReturns = 13
 };
 
 constexpr size_t kTailSizeBytes = 2;
@@ -49,6 +53,18 @@ void ReadTailField(RowReader* reader, TaskRow* row) {
     case TailTag::kDisplaced:
       row->displaced = true;
       return;
+    case TailTag::kCounted:
+      row->counted = static_cast<Counted>(reader->Byte());
+      return;
+    case TailTag::kAdvanced:
+      row->advanced = true;
+      return;
+    case TailTag::kResumes:
+      row->resumes = true;
+      return;
+    case TailTag::kQuickReturns:
+      row->quick_returns = reader->Byte();
+      return;
     case TailTag::kWebhookId:
       row->webhook_id = reader->String();
       return;
@@ -60,7 +76,8 @@ void ReadTailField(RowReader* reader, TaskRow* row) {
 
 bool HasTail(const TaskRow& row) {
   return row.request != 0 || row.first_delay_us != 0 || row.takes_late_ack || row.died_in != 0 || row.held ||
-         row.displaced || row.brought_back || row.no_retry || !row.webhook_id.empty();
+         row.displaced || row.brought_back || row.no_retry || !row.webhook_id.empty() ||
+         row.counted != Counted::kNot || row.advanced || row.resumes || row.quick_returns != 0;
 }
 
 void AppendTail(const TaskRow& row, std::string* out) {
@@ -79,6 +96,10 @@ void AppendTail(const TaskRow& row, std::string* out) {
   if (row.no_retry) field(TailTag::kNoRetry);
   if (row.held) field(TailTag::kHeld);
   if (!row.webhook_id.empty()) field(TailTag::kWebhookId).String(row.webhook_id);
+  if (row.counted != Counted::kNot) field(TailTag::kCounted).Byte(static_cast<uint8_t>(row.counted));
+  if (row.advanced) field(TailTag::kAdvanced);
+  if (row.resumes) field(TailTag::kResumes);
+  if (row.quick_returns != 0) field(TailTag::kQuickReturns).Byte(row.quick_returns);
   const size_t size = out->size() - begin;
   writer.Byte(static_cast<uint8_t>(size >> 8));
   writer.Byte(static_cast<uint8_t>(size));

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "server/queue/apply_version.h"
 #include "server/queue/views/delivery_view.h"
 #include "server/queue/views/wait_causes.h"
 
@@ -36,6 +37,11 @@ LanesByGroup FindGroupLanes(const Table& table, const QueueRow& queue, std::stri
   return groups;
 }
 
+bool KnowsFailuresOfGroups(const MetaRow& meta, std::string_view queue) {
+  if (meta.kept_version < kApplyVersionOfGroupFailures) return false;
+  return !meta.failure_review.has_value() || queue < meta.failure_review->queue;
+}
+
 void AddGroupTo(storage::v1::GroupPage* page, DeliveryView* view, const std::string& name,
                 const std::vector<uint32_t>& lanes) {
   DeliveryRules& rules = view->rules();
@@ -47,11 +53,20 @@ void AddGroupTo(storage::v1::GroupPage* page, DeliveryView* view, const std::str
   for (const storage::v1::Hold& hold : HoldsOfGroup(view, row)) *group->add_holds() = hold;
   std::string bytes;
   uint64_t places = 0;
+  const bool counted = KnowsFailuresOfGroups(view->meta(), view->queue().name);
+  if (counted) {
+    group->set_retrying(0);
+    group->set_dead(0);
+  }
   for (const uint32_t number : lanes) {
     const LaneRow lane = rules.ReadLane(number, &bytes);
     group->set_tasks(group->tasks() + lane.tasks);
     group->set_ready(group->ready() + lane.ready + lane.suspects);
     group->set_in_progress(group->in_progress() + lane.busy - lane.suspects);
+    if (counted) {
+      group->set_retrying(group->retrying() + lane.retrying);
+      group->set_dead(group->dead() + lane.dead);
+    }
     places += view->lease_index().LeasedIn(number);
   }
   const uint32_t limit = places == 0 ? 0 : rules.GroupLimit(view->queue(), name);

@@ -94,10 +94,11 @@ class CancelTasksResponse(_message.Message):
     def __init__(self, cancelled: _Optional[int] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
 class Cause(_message.Message):
-    __slots__ = ["example_reason", "example_task_id", "first_time", "id", "kind", "last_time", "pattern", "tasks"]
+    __slots__ = ["example_reason", "example_task_id", "first_time", "groups", "id", "kind", "last_time", "pattern", "tasks"]
     EXAMPLE_REASON_FIELD_NUMBER: _ClassVar[int]
     EXAMPLE_TASK_ID_FIELD_NUMBER: _ClassVar[int]
     FIRST_TIME_FIELD_NUMBER: _ClassVar[int]
+    GROUPS_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     LAST_TIME_FIELD_NUMBER: _ClassVar[int]
@@ -106,12 +107,13 @@ class Cause(_message.Message):
     example_reason: str
     example_task_id: str
     first_time: _timestamp_pb2.Timestamp
+    groups: _containers.RepeatedCompositeFieldContainer[GroupFailures]
     id: str
     kind: str
     last_time: _timestamp_pb2.Timestamp
     pattern: str
     tasks: int
-    def __init__(self, id: _Optional[str] = ..., kind: _Optional[str] = ..., pattern: _Optional[str] = ..., tasks: _Optional[int] = ..., first_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., example_task_id: _Optional[str] = ..., example_reason: _Optional[str] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., kind: _Optional[str] = ..., pattern: _Optional[str] = ..., tasks: _Optional[int] = ..., first_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., example_task_id: _Optional[str] = ..., example_reason: _Optional[str] = ..., groups: _Optional[_Iterable[_Union[GroupFailures, _Mapping]]] = ...) -> None: ...
 
 class CreateQueueRequest(_message.Message):
     __slots__ = ["queue", "settings"]
@@ -162,12 +164,13 @@ class EraseTasksResponse(_message.Message):
     def __init__(self, erased: _Optional[int] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
 class Failure(_message.Message):
-    __slots__ = ["dead", "example_queue", "example_reason", "example_task_id", "first_time", "kind", "last_time", "pattern", "queues", "retrying", "total_queues"]
+    __slots__ = ["dead", "example_queue", "example_reason", "example_task_id", "first_time", "groups", "kind", "last_time", "pattern", "queues", "retrying", "total_queues"]
     DEAD_FIELD_NUMBER: _ClassVar[int]
     EXAMPLE_QUEUE_FIELD_NUMBER: _ClassVar[int]
     EXAMPLE_REASON_FIELD_NUMBER: _ClassVar[int]
     EXAMPLE_TASK_ID_FIELD_NUMBER: _ClassVar[int]
     FIRST_TIME_FIELD_NUMBER: _ClassVar[int]
+    GROUPS_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     LAST_TIME_FIELD_NUMBER: _ClassVar[int]
     PATTERN_FIELD_NUMBER: _ClassVar[int]
@@ -179,13 +182,14 @@ class Failure(_message.Message):
     example_reason: str
     example_task_id: str
     first_time: _timestamp_pb2.Timestamp
+    groups: _containers.RepeatedCompositeFieldContainer[GroupFailures]
     kind: str
     last_time: _timestamp_pb2.Timestamp
     pattern: str
     queues: _containers.RepeatedCompositeFieldContainer[QueueFailures]
     retrying: int
     total_queues: int
-    def __init__(self, kind: _Optional[str] = ..., pattern: _Optional[str] = ..., dead: _Optional[int] = ..., retrying: _Optional[int] = ..., first_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., example_queue: _Optional[str] = ..., example_task_id: _Optional[str] = ..., example_reason: _Optional[str] = ..., queues: _Optional[_Iterable[_Union[QueueFailures, _Mapping]]] = ..., total_queues: _Optional[int] = ...) -> None: ...
+    def __init__(self, kind: _Optional[str] = ..., pattern: _Optional[str] = ..., dead: _Optional[int] = ..., retrying: _Optional[int] = ..., first_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., example_queue: _Optional[str] = ..., example_task_id: _Optional[str] = ..., example_reason: _Optional[str] = ..., queues: _Optional[_Iterable[_Union[QueueFailures, _Mapping]]] = ..., total_queues: _Optional[int] = ..., groups: _Optional[_Iterable[_Union[GroupFailures, _Mapping]]] = ...) -> None: ...
 
 class FindTaskRequest(_message.Message):
     __slots__ = ["consistency", "task_id"]
@@ -338,31 +342,51 @@ class GetTaskStatusResponse(_message.Message):
     state: TaskState
     def __init__(self, state: _Optional[_Union[TaskState, str]] = ..., attempt: _Optional[int] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., reason: _Optional[str] = ..., replaced_by: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
+class GroupFailures(_message.Message):
+    __slots__ = ["dead", "group", "retrying"]
+    DEAD_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    RETRYING_FIELD_NUMBER: _ClassVar[int]
+    dead: int
+    group: str
+    retrying: int
+    def __init__(self, group: _Optional[str] = ..., dead: _Optional[int] = ..., retrying: _Optional[int] = ...) -> None: ...
+
 class GroupSettings(_message.Message):
-    __slots__ = ["max_leased", "paused", "rate"]
+    __slots__ = ["max_leased", "max_tasks", "paused", "rate", "weight"]
     MAX_LEASED_FIELD_NUMBER: _ClassVar[int]
+    MAX_TASKS_FIELD_NUMBER: _ClassVar[int]
     PAUSED_FIELD_NUMBER: _ClassVar[int]
     RATE_FIELD_NUMBER: _ClassVar[int]
+    WEIGHT_FIELD_NUMBER: _ClassVar[int]
     max_leased: int
+    max_tasks: int
     paused: bool
     rate: Rate
-    def __init__(self, rate: _Optional[_Union[Rate, _Mapping]] = ..., max_leased: _Optional[int] = ..., paused: bool = ...) -> None: ...
+    weight: int
+    def __init__(self, rate: _Optional[_Union[Rate, _Mapping]] = ..., max_leased: _Optional[int] = ..., paused: bool = ..., weight: _Optional[int] = ..., max_tasks: _Optional[int] = ...) -> None: ...
 
 class GroupSummary(_message.Message):
-    __slots__ = ["group", "in_progress", "ready", "settings", "tasks", "waits_for"]
+    __slots__ = ["dead", "group", "in_progress", "queue", "ready", "retrying", "settings", "tasks", "waits_for"]
+    DEAD_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     IN_PROGRESS_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
     READY_FIELD_NUMBER: _ClassVar[int]
+    RETRYING_FIELD_NUMBER: _ClassVar[int]
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
     TASKS_FIELD_NUMBER: _ClassVar[int]
     WAITS_FOR_FIELD_NUMBER: _ClassVar[int]
+    dead: int
     group: str
     in_progress: int
+    queue: str
     ready: int
+    retrying: int
     settings: GroupSettings
     tasks: int
     waits_for: _containers.RepeatedCompositeFieldContainer[WaitReason]
-    def __init__(self, group: _Optional[str] = ..., tasks: _Optional[int] = ..., ready: _Optional[int] = ..., in_progress: _Optional[int] = ..., settings: _Optional[_Union[GroupSettings, _Mapping]] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ...) -> None: ...
+    def __init__(self, group: _Optional[str] = ..., tasks: _Optional[int] = ..., ready: _Optional[int] = ..., in_progress: _Optional[int] = ..., settings: _Optional[_Union[GroupSettings, _Mapping]] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ..., retrying: _Optional[int] = ..., dead: _Optional[int] = ..., queue: _Optional[str] = ...) -> None: ...
 
 class ListCausesRequest(_message.Message):
     __slots__ = ["consistency", "filter", "max_causes", "max_tasks", "queue"]
@@ -391,20 +415,22 @@ class ListCausesResponse(_message.Message):
     def __init__(self, causes: _Optional[_Iterable[_Union[Cause, _Mapping]]] = ..., tasks: _Optional[int] = ..., incomplete: bool = ..., index: _Optional[int] = ...) -> None: ...
 
 class ListFailuresRequest(_message.Message):
-    __slots__ = ["cause", "consistency", "ended_before", "ended_from", "max_causes", "max_tasks"]
+    __slots__ = ["cause", "consistency", "ended_before", "ended_from", "group", "max_causes", "max_tasks"]
     CAUSE_FIELD_NUMBER: _ClassVar[int]
     CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
     ENDED_BEFORE_FIELD_NUMBER: _ClassVar[int]
     ENDED_FROM_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
     MAX_CAUSES_FIELD_NUMBER: _ClassVar[int]
     MAX_TASKS_FIELD_NUMBER: _ClassVar[int]
     cause: str
     consistency: ReadConsistency
     ended_before: _timestamp_pb2.Timestamp
     ended_from: _timestamp_pb2.Timestamp
+    group: str
     max_causes: int
     max_tasks: int
-    def __init__(self, ended_from: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., ended_before: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., cause: _Optional[str] = ..., max_causes: _Optional[int] = ..., max_tasks: _Optional[int] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ...) -> None: ...
+    def __init__(self, ended_from: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., ended_before: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., cause: _Optional[str] = ..., max_causes: _Optional[int] = ..., max_tasks: _Optional[int] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ..., group: _Optional[str] = ...) -> None: ...
 
 class ListFailuresResponse(_message.Message):
     __slots__ = ["dead", "failures", "incomplete", "incomplete_queues", "index", "queues_left_out", "retrying"]
@@ -425,22 +451,26 @@ class ListFailuresResponse(_message.Message):
     def __init__(self, failures: _Optional[_Iterable[_Union[Failure, _Mapping]]] = ..., dead: _Optional[int] = ..., retrying: _Optional[int] = ..., incomplete: bool = ..., incomplete_queues: _Optional[_Iterable[str]] = ..., queues_left_out: bool = ..., index: _Optional[int] = ...) -> None: ...
 
 class ListGroupsRequest(_message.Message):
-    __slots__ = ["by_name", "consistency", "group", "max_groups", "only_restricted", "page_token", "queue"]
+    __slots__ = ["all_queues", "by_name", "consistency", "group", "max_groups", "only_failing", "only_restricted", "page_token", "queue"]
+    ALL_QUEUES_FIELD_NUMBER: _ClassVar[int]
     BY_NAME_FIELD_NUMBER: _ClassVar[int]
     CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     MAX_GROUPS_FIELD_NUMBER: _ClassVar[int]
+    ONLY_FAILING_FIELD_NUMBER: _ClassVar[int]
     ONLY_RESTRICTED_FIELD_NUMBER: _ClassVar[int]
     PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
+    all_queues: bool
     by_name: bool
     consistency: ReadConsistency
     group: str
     max_groups: int
+    only_failing: bool
     only_restricted: bool
     page_token: str
     queue: str
-    def __init__(self, queue: _Optional[str] = ..., max_groups: _Optional[int] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ..., group: _Optional[str] = ..., only_restricted: bool = ..., by_name: bool = ..., page_token: _Optional[str] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., max_groups: _Optional[int] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ..., group: _Optional[str] = ..., only_restricted: bool = ..., by_name: bool = ..., page_token: _Optional[str] = ..., only_failing: bool = ..., all_queues: bool = ...) -> None: ...
 
 class ListGroupsResponse(_message.Message):
     __slots__ = ["groups", "index", "next_page_token", "total_groups"]
@@ -576,7 +606,7 @@ class QueueFailures(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., dead: _Optional[int] = ..., retrying: _Optional[int] = ...) -> None: ...
 
 class QueueSettings(_message.Message):
-    __slots__ = ["dead_letter_retention", "dedup_window", "default_ttl", "expired_tasks", "keep_done", "keep_done_bytes", "lease_duration", "max_attempts", "max_bytes", "max_leased", "max_leased_per_group", "max_tasks", "ordered_groups", "rate", "rate_per_group", "retry_delay", "retry_delay_max", "time_limit"]
+    __slots__ = ["dead_letter_retention", "dedup_window", "default_ttl", "expired_tasks", "keep_done", "keep_done_bytes", "lease_duration", "max_attempts", "max_bytes", "max_leased", "max_leased_per_group", "max_tasks", "max_tasks_per_group", "ordered_groups", "rate", "rate_per_group", "retry_delay", "retry_delay_max", "time_limit"]
     DEAD_LETTER_RETENTION_FIELD_NUMBER: _ClassVar[int]
     DEDUP_WINDOW_FIELD_NUMBER: _ClassVar[int]
     DEFAULT_TTL_FIELD_NUMBER: _ClassVar[int]
@@ -589,6 +619,7 @@ class QueueSettings(_message.Message):
     MAX_LEASED_FIELD_NUMBER: _ClassVar[int]
     MAX_LEASED_PER_GROUP_FIELD_NUMBER: _ClassVar[int]
     MAX_TASKS_FIELD_NUMBER: _ClassVar[int]
+    MAX_TASKS_PER_GROUP_FIELD_NUMBER: _ClassVar[int]
     ORDERED_GROUPS_FIELD_NUMBER: _ClassVar[int]
     RATE_FIELD_NUMBER: _ClassVar[int]
     RATE_PER_GROUP_FIELD_NUMBER: _ClassVar[int]
@@ -607,13 +638,14 @@ class QueueSettings(_message.Message):
     max_leased: int
     max_leased_per_group: int
     max_tasks: int
+    max_tasks_per_group: int
     ordered_groups: bool
     rate: Rate
     rate_per_group: Rate
     retry_delay: _duration_pb2.Duration
     retry_delay_max: _duration_pb2.Duration
     time_limit: _duration_pb2.Duration
-    def __init__(self, lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_attempts: _Optional[int] = ..., retry_delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., retry_delay_max: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., dedup_window: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., default_ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., expired_tasks: _Optional[_Union[ExpiredTasks, str]] = ..., ordered_groups: bool = ..., dead_letter_retention: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_tasks: _Optional[int] = ..., max_bytes: _Optional[int] = ..., max_leased: _Optional[int] = ..., rate: _Optional[_Union[Rate, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_leased_per_group: _Optional[int] = ..., rate_per_group: _Optional[_Union[Rate, _Mapping]] = ..., keep_done: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., keep_done_bytes: _Optional[int] = ...) -> None: ...
+    def __init__(self, lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_attempts: _Optional[int] = ..., retry_delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., retry_delay_max: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., dedup_window: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., default_ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., expired_tasks: _Optional[_Union[ExpiredTasks, str]] = ..., ordered_groups: bool = ..., dead_letter_retention: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_tasks: _Optional[int] = ..., max_bytes: _Optional[int] = ..., max_leased: _Optional[int] = ..., rate: _Optional[_Union[Rate, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_leased_per_group: _Optional[int] = ..., rate_per_group: _Optional[_Union[Rate, _Mapping]] = ..., keep_done: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., keep_done_bytes: _Optional[int] = ..., max_tasks_per_group: _Optional[int] = ...) -> None: ...
 
 class QueueSummary(_message.Message):
     __slots__ = ["added", "bytes", "dead", "delayed", "deliveries_paused", "demand", "enqueues_paused", "kept", "kept_bytes", "leased", "oldest_age", "queue", "ready", "retrying", "retrying_delayed", "settings", "temporary", "workers"]

@@ -255,7 +255,7 @@ class AdminServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def UpdateGroup(self, request, context):
-        """Gives one group a rate or limit of its own, or pauses or resumes it. The group need not have tasks. Its settings
+        """Gives one group its own weight, rate or limits, or pauses or resumes it. The group need not have tasks. Its settings
         stay until they are reset or the queue is deleted.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)

@@ -55,14 +55,16 @@ class AddMemberResponse(_message.Message):
     def __init__(self, already_member: bool = ..., index: _Optional[int] = ..., voters: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class AffectedQueue(_message.Message):
-    __slots__ = ["queue", "tasks", "text"]
+    __slots__ = ["group", "queue", "tasks", "text"]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     TASKS_FIELD_NUMBER: _ClassVar[int]
     TEXT_FIELD_NUMBER: _ClassVar[int]
+    group: str
     queue: str
     tasks: int
     text: str
-    def __init__(self, queue: _Optional[str] = ..., tasks: _Optional[int] = ..., text: _Optional[str] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., tasks: _Optional[int] = ..., text: _Optional[str] = ..., group: _Optional[str] = ...) -> None: ...
 
 class CatchUpClockRequest(_message.Message):
     __slots__ = ["max_step", "validate_only"]

@@ -23,6 +23,10 @@ void RaiseKeptVersion(uint32_t version, MetaRow* meta) {
   if (meta->kept_version < kApplyVersionOfRetryIndex && version >= kApplyVersionOfRetryIndex && meta->task_count > 0) {
     meta->retry_review = RetryReviewRow{.to = meta->next_sequence};
   }
+  if (meta->kept_version < kApplyVersionOfGroupFailures && version >= kApplyVersionOfGroupFailures &&
+      meta->task_count > 0 && meta->lanes_made > 0) {
+    meta->failure_review.emplace();
+  }
   meta->kept_version = std::max(meta->kept_version, version);
 }
 

@@ -12,7 +12,8 @@
 
 namespace fila::queue {
 
-// Raises the version that the task state keeps, and begins the review if the index is new to its tasks.
+// Raises the version that the task state keeps, and begins the reviews that are new to its tasks: this one and that of
+// failure_review.h.
 void RaiseKeptVersion(uint32_t version, MetaRow* meta);
 
 // Not thread-safe.

@@ -39,7 +39,8 @@ void Sweeper::Plan(uint32_t queue) {
 }
 
 int64_t Sweeper::NextUs() const {
-  if (meta_.sweeping.empty() && meta_.sweeps == 0 && !meta_.retry_review.has_value()) return kNever;
+  const bool reviews = meta_.retry_review.has_value() || meta_.failure_review.has_value();
+  if (meta_.sweeping.empty() && meta_.sweeps == 0 && !reviews) return kNever;
   return (meta_.applied.cluster_time_us / kSweepEveryUs + 1) * kSweepEveryUs;
 }
 
@@ -49,6 +50,7 @@ void Sweeper::Sweep() {
     if (SweepQueue(meta_.sweeping.front())) meta_.sweeping.erase(meta_.sweeping.begin());
     return;
   }
+  failure_review_.Step();
   retry_review_.Step();
   for (const uint32_t queue : std::exchange(meta_.sweeping, {})) Plan(queue);
   // The queues take turns. Otherwise a set whose members were purged would wait for millions of other tasks.

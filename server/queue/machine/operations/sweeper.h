@@ -8,6 +8,7 @@
 #include <string>
 
 #include "server/queue/machine/operations/expiry_review.h"
+#include "server/queue/machine/operations/failure_review.h"
 #include "server/queue/machine/operations/retry_review.h"
 #include "server/queue/machine/state/applied_entry.h"
 #include "server/queue/machine/state/group_gates.h"
@@ -32,7 +33,8 @@ class Sweeper {
         history_(history),
         states_(states),
         expiry_review_(expiry_review),
-        retry_review_(ledger, meta, queues, states) {}
+        retry_review_(ledger, meta, queues, states),
+        failure_review_(ledger, meta, queues, states) {}
 
   void Plan(uint32_t queue);
   // Only from kApplyVersionOfSweepTurns on.
@@ -59,6 +61,7 @@ class Sweeper {
   TaskStates& states_;
   ExpiryReview& expiry_review_;
   RetryReview retry_review_;
+  FailureReview failure_review_;
   std::string key_;
   std::string end_key_;
   std::string value_;

@@ -82,6 +82,12 @@ void GroupGates::Configure(const storage::v1::ConfigureGroupCommand& command, st
   }
   const storage::v1::GroupSettings& limit = command.change_limit() ? command.settings() : row.settings;
   if (limit.has_max_leased()) settings->set_max_leased(limit.max_leased());
+  const bool weighs = command.change_weight() && entry_.version >= kApplyVersionOfShares;
+  const storage::v1::GroupSettings& share = weighs ? command.settings() : row.settings;
+  if (share.has_weight()) settings->set_weight(share.weight());
+  const bool sizes = command.change_max_tasks() && entry_.version >= kApplyVersionOfFullGroups;
+  const storage::v1::GroupSettings& size = sizes ? command.settings() : row.settings;
+  if (size.has_max_tasks()) settings->set_max_tasks(size.max_tasks());
   settings->set_paused((command.change_pause() ? command.settings() : row.settings).paused());
   if (command.change_pause() && !settings->paused()) row.snoozed_until_us = 0;
   row.settings = *settings;

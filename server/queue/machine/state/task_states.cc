@@ -56,7 +56,27 @@ void TaskStates::IndexOldRetry(CachedQueue* queue, std::string_view task_id, Tas
   Put(*queue, task_id, *row);
 }
 
+void TaskStates::CountOldFailure(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
+  if (row->lane == 0 || row->counted != Counted::kNot) return;
+  queues_.Touch(queue);
+  CountInLane(queue, row);
+  Put(*queue, task_id, *row);
+}
+
+void TaskStates::CountInLane(CachedQueue* queue, TaskRow* row) {
+  if (row->lane == 0 || entry_.version < kApplyVersionOfGroupFailures) return;
+  const Counted before = std::exchange(row->counted, Counted::kNot);
+  if (row->state == TaskState::kDead) row->counted = Counted::kDead;
+  if (IsRetriedAfterFailure(*row)) row->counted = Counted::kRetrying;
+  if (row->counted == before) return;
+  lanes_.Change(queue, row->lane, [&](LaneRow* lane) {
+    if (before != Counted::kNot) --(before == Counted::kDead ? lane->dead : lane->retrying);
+    if (row->counted != Counted::kNot) ++(row->counted == Counted::kDead ? lane->dead : lane->retrying);
+  });
+}
+
 void TaskStates::UpdateRetryIndex(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
+  CountInLane(queue, row);
   const bool belongs = IsRetriedAfterFailure(*row) && entry_.version >= kApplyVersionOfRetryIndex;
   if (belongs && row->state == TaskState::kDelayed) ++queue->row.retries.delayed;
   if (belongs == std::exchange(row->in_retry_index, belongs)) return;
@@ -363,6 +383,8 @@ void TaskStates::Retire(CachedQueue* queue, std::string_view task_id, TaskRow* r
   keys_.Forget(*queue, task_id, row);
   ForgetRevocable({number, task_id}, row, &ledger_);
   ClearExpiry(row);
+  row->state = TaskState::kEnded;
+  CountInLane(queue, row);  // while the lane exists
   lanes_.Change(queue, row->lane, [](LaneRow* lane) { --lane->tasks; });
   const RowKind first_row = row->in_line ? RowKind::kLine : RowKind::kLater;
   ledger_.Delete(SequenceKey(first_row, number, row->sequence, &key_));
@@ -376,7 +398,6 @@ void TaskStates::Retire(CachedQueue* queue, std::string_view task_id, TaskRow* r
     }
   }
   const bool keyed = !row->replace_key.empty() && !IsRemoved(queue->row, *row);
-  row->state = TaskState::kEnded;
   UpdateRetryIndex(queue, task_id, row);
   if ((queue->settings.dedup_window_us() == 0 && !keyed) || queue->deleted()) {
     return ledger_.Delete(TaskKey(number, task_id, &key_));

@@ -81,6 +81,8 @@ class TaskStates {
   void ChangeExpiry(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t expires_us);
   // Adds a task of an older version to the index of retries, if it belongs there. It stays in its state.
   void IndexOldRetry(CachedQueue* queue, std::string_view task_id, TaskRow* row);
+  // The same for the counts of its lane.
+  void CountOldFailure(CachedQueue* queue, std::string_view task_id, TaskRow* row);
   // Call this while the task is still leased.
   void RememberAttempt(const CachedQueue& queue, const TaskRow& row, const EndOfAttempt& how);
 
@@ -118,6 +120,8 @@ class TaskStates {
  private:
   // Call this with the task's new state, before it is stored.
   void UpdateRetryIndex(CachedQueue* queue, std::string_view task_id, TaskRow* row);
+  // The part of that which brings the counts of the task's lane up to date.
+  void CountInLane(CachedQueue* queue, TaskRow* row);
   void MakeDelayed(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us);
   // Deletes what the task needed to be delivered, and remembers its id until the dedup window ends.
   void Retire(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end, bool in_history);
