@@ -8,11 +8,20 @@ import re
 IMPORT = re.compile(r"""\b(?:from|import)[\s(]*["'](\.[^"']*?)(?:\.js)?["']""")
 
 
+def modules_imported_by(path, text):
+    """The paths, without a suffix, that a file in JavaScript or TypeScript imports."""
+    return [os.path.normpath(f"{path}/../{name}") for name in IMPORT.findall(text)]
+
+
+def first_circle(uses, kind):
+    try:
+        graphlib.TopologicalSorter(uses).prepare()
+    except graphlib.CycleError as error:
+        yield f"a circle of {kind}: " + " -> ".join(reversed(error.args[1]))
+
+
 def typescript_has_no_import_circle(tree):
     """Imports of types count too. It reports one circle at a time."""
-    imports = {path: [os.path.normpath(f"{path}/../{name}.ts") for name in IMPORT.findall(tree[path])]
+    imports = {path: [f"{module}.ts" for module in modules_imported_by(path, tree[path])]
                for path in sorted(fnmatch.filter(tree, "client/typescript/src/*.ts"))}
-    try:
-        graphlib.TopologicalSorter(imports).prepare()
-    except graphlib.CycleError as error:
-        yield "a circle of imports: " + " -> ".join(reversed(error.args[1]))
+    yield from first_circle(imports, "imports")

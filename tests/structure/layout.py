@@ -2,16 +2,16 @@
 
 import ast
 import collections
-import graphlib
 import os
 import re
+
+from circles import first_circle, modules_imported_by
 
 FOLDER_FILES_MAX = 40
 # Go's package and the TypeScript one are flat, as their users import them.
 NESTED = ("server/", "client/python/fila/", "tests/simulation/")
 SOURCES = (".h", ".cc", ".py", ".js", ".css")
 PYTHON = "client/python/"
-JS_IMPORT = re.compile(r"""\b(?:from|import)[\s(]*["'](\.[^"']*)""")
 
 
 def nested_sources(tree):
@@ -39,7 +39,7 @@ def files_used_by(path, text):
     if path.endswith(".py"):
         return [f"{module}.py" for module in python_imports(path, text)]
     if path.endswith(".js"):
-        return [os.path.normpath(f"{path}/../{name}") for name in JS_IMPORT.findall(text)]
+        return [f"{module}.js" for module in modules_imported_by(path, text)]
     return re.findall(r'^#include "([^"]+)"', text, re.MULTILINE)
 
 
@@ -55,7 +55,4 @@ def includes_point_one_way(tree):
     for path in nested_sources(tree):
         parts = {part_of(used) for used in files_used_by(path, tree[path]) if used in tree}
         uses[part_of(path)] |= parts - {part_of(path)}
-    try:
-        graphlib.TopologicalSorter({part: sorted(used) for part, used in uses.items()}).prepare()
-    except graphlib.CycleError as error:
-        yield "a circle of folders: " + " -> ".join(reversed(error.args[1]))
+    yield from first_circle({part: sorted(used) for part, used in uses.items()}, "folders")
