@@ -44,7 +44,7 @@ type Task struct {
 	// If the task was not delivered within this time, delay included, it becomes a dead letter. It must be longer than
 	// the delay. Default: that of the queue, which counts from when the task is due.
 	TTL time.Duration
-	// For example "customer-17". The groups of a queue take turns.
+	// For example "customer-17". The groups of a queue share its workers.
 	Group string
 	// An attempt that takes longer than this fails: 1 s to 366 days. Default: that of the queue, which is none by default.
 	TimeLimit time.Duration

@@ -50,7 +50,7 @@ class NewTask(NoPayload):
     at: Optional[datetime] = None  # or at this time
     priority: int = _Unset(0)  # 0-9; higher ones are delivered first
     ttl: Optional[Seconds] = None  # it expires this long after its enqueue, delay included; None: the queue decides
-    group: Label = ""  # groups take turns, such as "customer-17"
+    group: Label = ""  # groups share the workers, such as "customer-17"
     time_limit: Optional[Seconds] = None  # an attempt that takes longer fails; None: the queue decides
     set: str = ""  # it becomes a member of this set (Client.open_set)
     traceparent: str = ""  # a W3C trace context for the worker; fila.otel fills it in

@@ -7,6 +7,7 @@
 #include "server/queue/rows/lookup.h"
 #include "server/queue/rows/row_options.h"
 #include "server/queue/rules/first_release.h"
+#include "server/queue/rules/resuming.h"
 #include "server/queue/rules/retry_delay.h"
 
 namespace fila::queue {
@@ -16,6 +17,8 @@ void TaskMachine::EndAttempt(CachedQueue* queue, std::string_view task_id, TaskR
   states_.RememberAttempt(*queue, *row, how);
   NoteTime(*queue, TaskPhase::kRan, row->leased_us);
   const bool dies = Blame(queue, how.end, *row) || how.reject;
+  const uint32_t attempts = row->attempt - row->attempts_forgiven;
+  row->resumes = how.end == AttemptEnd::kExpired && row->advanced && HasAttemptsToSpare(*queue, attempts);
   states_.Leave(queue, row);
   row->takes_late_ack =
       (how.end != AttemptEnd::kTimedOut || row->no_retry) && entry_.version >= kApplyVersionOfLateAcks;
@@ -33,7 +36,6 @@ void TaskMachine::EndAttempt(CachedQueue* queue, std::string_view task_id, TaskR
     case AttemptEnd::kTooLate:
       FILA_INVARIANT(false, "a task without a lease has an attempt that ends");
   }
-  const uint32_t attempts = row->attempt - row->attempts_forgiven;
   NoteEvent(*queue, attempts == 1 ? TaskEvent::kFailedFirst : TaskEvent::kFailedAgain, hints_);
   if (dies) return states_.MarkDead(queue, task_id, row);
   row->suspicion = SuspicionAfter(*queue, how.end, *row);
@@ -65,7 +67,7 @@ bool TaskMachine::Blame(CachedQueue* queue, AttemptEnd end, const TaskRow& row) 
 // A time limit usually ends a handler that hangs, whose worker lives. But it may come before the lease of a dead worker
 // would expire, so the last attempt is watched.
 Suspicion TaskMachine::SuspicionAfter(const CachedQueue& queue, AttemptEnd end, const TaskRow& row) const {
-  if (end == AttemptEnd::kNacked || entry_.version < kApplyVersionOfSuspects) return Suspicion::kNone;
+  if (end == AttemptEnd::kNacked || row.resumes || entry_.version < kApplyVersionOfSuspects) return Suspicion::kNone;
   if (end == AttemptEnd::kExpired) return Suspicion::kExpired;
   return IsLastAttempt(queue, row, row.attempt + 1) ? Suspicion::kTimedOut : Suspicion::kNone;
 }

@@ -67,11 +67,14 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
   if (queue == nullptr) return;
   if (MustPutOff(*queue, command)) return outcome->set_put_off(true);
   if (RepeatLease(*queue, command, outcome)) return;
-  const size_t tasks_max = std::min({size_t{command.max_tasks()}, kLeaseTasksMax, AdmitDeliveries(queue),
-                                     static_cast<size_t>(rules_.Deliverable(*queue, entry_.now_us))});
+  const uint64_t starts_max = rules_.Deliverable(*queue, entry_.now_us);
+  const uint64_t deliverable = std::min(rules_.Leasable(*queue), starts_max + queue->row.resuming);
+  const size_t tasks_max =
+      std::min({size_t{command.max_tasks()}, kLeaseTasksMax, AdmitDeliveries(queue), static_cast<size_t>(deliverable)});
   if (tasks_max == 0) return ready_hints_.Note(*queue);
 
   std::vector<Candidate> ready = picker_.Pick(queue, command, tasks_max, outcome);
+  if (ready.empty() && starts_max == 0) return ready_hints_.Note(*queue);  // says when the rate allows the next one
   if (ready.empty()) return;  // the groups that have ready tasks are busy, or this worker is
   ready.resize(TasksThatFit(*queue, command, entry_.version, ready));
   if (ready.empty()) {
@@ -83,6 +86,7 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
 
   std::vector<RequestLease> leases;
   leases.reserve(ready.size());
+  uint64_t starts = 0;
   for (const Candidate& candidate : ready) {
     TaskRow row = DecodeTask(candidate.task_bytes);
     if (entry_.IsTooLate(row)) {  // there are more than HandleDue could handle
@@ -95,7 +99,11 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
       states_.Hold(queue, candidate.task_id, &row, until_us);
       continue;
     }
-    if (!gates_.Pass(queue, row.lane)) continue;  // a suspect is chosen apart, so there can be one task too many
+    if (!row.resumes) {
+      // A suspect is chosen apart, so there can be one task too many.
+      if (starts == starts_max || !gates_.Pass(queue, row.lane)) continue;
+      ++starts;
+    }
     NoteTime(*queue, TaskPhase::kWaited, std::max(row.enqueued_us, row.ready_us));
     states_.Lease(queue, candidate, &row, command);
     leased_bytes_ += row.content_bytes + row.checkpoint.size();
@@ -103,7 +111,7 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
     if (entry_.results == Results::kWanted) Answer(*queue, candidate.task_id, row, candidate.content, command, outcome);
   }
   if (entry_.results == Results::kWanted) outcome->set_queue(command.queue());
-  SpendCredit(queue, leases.size());
+  SpendCredit(queue, starts);
   leases_.AddRequest(*queue, command, leases);
 }
 

@@ -201,12 +201,12 @@ class TaskMachine {
   DeliveryRules rules_{&ledger_, &lane_index_, &lease_index_, &entry_.version, &entry_.now_us, entry_.bug};
 
   // Each part uses only those above it.
-  Lanes lanes_{entry_, ledger_, meta_, queues_, lane_index_, rules_};
+  Lanes lanes_{entry_, ledger_, meta_, queues_, lease_index_, lane_index_, rules_};
   GroupGates gates_{entry_, ledger_, meta_, queues_, lane_index_, rules_, lanes_};
   ReadyIndex ready_{entry_, ledger_, meta_, lane_heads_, rules_, lanes_};
   ReadyHints ready_hints_{entry_, lease_index_, lane_index_, rules_};
   ClockBook clock_{entry_, ledger_, hints_};
-  LeaseBook leases_{entry_, ledger_, lease_index_, clock_, hints_};
+  LeaseBook leases_{entry_, ledger_, lease_index_, lanes_, clock_, hints_};
   Repeats repeats_{entry_, ledger_, meta_, queues_};
   SetBook sets_{entry_, ledger_, meta_};
   KeyIndex keys_{entry_, ledger_};

@@ -12,6 +12,7 @@
 #include "server/queue/rows/token_bucket.h"
 #include "server/queue/rules/disk_limit.h"
 #include "server/queue/rules/first_release.h"
+#include "server/queue/rules/resuming.h"
 #include "server/queue/rules/rotation.h"
 
 namespace fila::queue {
@@ -45,6 +46,7 @@ void KeepCheckpoint(const AppliedEntry& entry, const storage::v1::Lease& lease, 
   row->checkpoint_number = std::max(row->checkpoint_number, lease.checkpoint_number());
   const size_t bytes = lease.checkpoint().size();
   if (entry.disk_critical() && bytes > row->checkpoint.size()) queue->growth += bytes - row->checkpoint.size();
+  if (entry.version >= kApplyVersionOfResuming && row->checkpoint != lease.checkpoint()) row->advanced = true;
   row->checkpoint = lease.checkpoint();
 }
 
@@ -89,7 +91,9 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
             }
             KeepCheckpoint(entry_, lease, &queue->row, row);
             if (row->lacked_room) queue->row.growth += kWastedRunBytes;
-            if (!command.release().begun()) Refund(queue, *row);
+            if (!command.release().begun() && !row->resumes) Refund(queue, *row);
+            if (command.release().begun() || row->advanced) NoteHandBack(entry_.now_us, row);
+            if (IsReleasedOften(*row)) row->resumes = false;
             states_.Leave(queue, row);
             row->last_end = LeaseEnd::kReleased;
             row->no_retry = false;
@@ -240,6 +244,10 @@ void TaskMachine::ExtendLease(CachedQueue* queue, const storage::v1::Lease& leas
   if (entry_.version >= kApplyVersionOfProgress) NoteProgress(lease, row);
   if (command.no_retry() && entry_.version >= kApplyVersionOfNoRetry) row->no_retry = true;
   KeepCheckpoint(entry_, lease, &queue->row, row);
+  const uint32_t failures = row->attempt - row->attempts_forgiven - 1;
+  if (row->advanced && row->suspicion != Suspicion::kNone && HasAttemptsToSpare(*queue, failures)) {
+    leases_.Acquit(*queue, row);
+  }
   const int64_t before_us = row->due_us;
   leases_.SetDeadline(*queue, LeaseDuration(*queue, command), row);
   states_.Put(*queue, lease.task_id(), *row);
@@ -250,13 +258,15 @@ void TaskMachine::Snooze(CachedQueue* queue, std::string_view task_id, TaskRow* 
                          const storage::v1::NackCommand& nack, std::string_view reason) {
   const int64_t until_us = Later(entry_.now_us, nack.delay_us());
   if (nack.whole_group()) gates_.Snooze(queue, row->lane, until_us);
+  const bool clears_suspect =
+      entry_.version >= kApplyVersionOfHarmlessSnoozes && !entry_.Planted(PlantedBug::kSnoozeKeepsSuspect);
+  if (clears_suspect && row->suspicion != Suspicion::kNone) leases_.Acquit(*queue, row);
+  row->resumes = false;
+  if (nack.delay_us() == 0) NoteHandBack(entry_.now_us, row);
   states_.Leave(queue, row);
   KeepNewest(row->token, kNacksKeptMax, &row->nacked);
   row->last_end = LeaseEnd::kSnoozed;
   if (!entry_.Planted(PlantedBug::kSnoozeUsesAttempt)) --row->attempt;
-  if (entry_.version >= kApplyVersionOfHarmlessSnoozes && !entry_.Planted(PlantedBug::kSnoozeKeepsSuspect)) {
-    row->suspicion = Suspicion::kNone;
-  }
   if (row->snoozes < UINT32_MAX) ++row->snoozes;
   row->snooze_reason = CutText(reason, kAttemptReasonBytesMax);
   ++hints_.counts.snoozed;

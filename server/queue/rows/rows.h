@@ -327,7 +327,8 @@ struct QueueRow {
   uint64_t growth = 0;  // bytes that its workers have added to a low disk (disk_limit.h)
   int64_t held_us = 0;  // since then, that has stopped its deliveries; 0: it has not
   RetryCounts retries;
-  uint64_t resuming = 0;  // rows of kind kResuming
+  uint64_t resuming = 0;     // rows of kind kResuming
+  bool had_weights = false;  // otherwise no group's row need be read for its weight
 
   // Ready tasks without priority and group, except suspects.
   uint64_t plain_ready() const { return ready - laned - suspects; }

@@ -71,12 +71,27 @@ bool DeliveryRules::IsGroupBusy(const LaneRow& lane) {
 }
 
 std::optional<uint64_t> DeliveryRules::RoomInGroup(const CachedQueue& queue, uint32_t number, const LaneRow& lane) {
-  if (!HasGates(queue) || lane.group.empty()) return PlacesInGroup(queue, number, lane);
-  const GroupRow group = ReadGroup(queue, lane.group);
+  const std::optional<uint64_t> starts = StartsInGroup(queue, lane.group);
+  if (starts == uint64_t{0}) return 0;
+  const std::optional<uint64_t> places = PlacesInGroup(queue, number, lane);
+  return starts.has_value() ? std::min(*starts, places.value_or(*starts)) : places;
+}
+
+std::optional<uint64_t> DeliveryRules::StartsInGroup(const CachedQueue& queue, std::string_view name) {
+  if (!HasGates(queue) || name.empty()) return std::nullopt;
+  const GroupRow group = ReadGroup(queue, name);
   if (group.closed()) return 0;
   // An open group has room even if a lower burst has yet to close it, or nothing would wake its parked lanes.
-  const uint64_t allowed = std::max<uint64_t>(1, group.bucket.At(*now_us_, GroupRate(queue, group)).Allows(*now_us_));
-  return std::min(allowed, PlacesInGroup(queue, number, lane).value_or(allowed));
+  return std::max<uint64_t>(1, group.bucket.At(*now_us_, GroupRate(queue, group)).Allows(*now_us_));
+}
+
+Share DeliveryRules::ShareOf(const CachedQueue& queue, uint32_t number, const LaneRow& lane) {
+  uint64_t held = lease_index_->LeasedIn(number);
+  if (lane.group.empty()) held += lease_index_->LeasedInLine(queue.row.number);
+  if (lane.lanes != 0) {
+    for (const uint32_t other : lanes_->Siblings(lane)) held += lease_index_->LeasedIn(other);
+  }
+  return {.held = held, .weight = WeightOf(queue, lane.group)};
 }
 
 // A ready suspect keeps its slot. Otherwise the other tasks of its group, which pass it, would leave it none.

@@ -47,6 +47,9 @@ class DeliveryRules {
         now_us_(now_us),
         bug_(bug) {}
 
+  // Counts its reads, as this class does.
+  const Table& table() const { return ledger_->table(); }
+
   bool IsPaused(const CachedQueue& queue) const;
   // How many more tasks of the queue can be leased; nothing if there is no limit.
   std::optional<uint64_t> RoomInQueue(const CachedQueue& queue) const;
@@ -79,11 +82,18 @@ class DeliveryRules {
   bool IsGroupBusy(const LaneRow& lane);
   // How many more tasks of the lane's group can be leased, suspects aside; nothing if there is no limit.
   std::optional<uint64_t> RoomInGroup(const CachedQueue& queue, uint32_t number, const LaneRow& lane);
+  // The same by its rate, pause and snooze alone.
+  std::optional<uint64_t> StartsInGroup(const CachedQueue& queue, std::string_view name);
   // Whether a suspect of this lane can be leased.
   bool HasRoomForSuspect(const CachedQueue& queue, uint32_t number);
-  // The last two by the group's order and limit alone, whatever its rate is, and even if it is closed.
+  // RoomInGroup and HasRoomForSuspect by the group's order and limit alone, whatever its rate is, and even if it is closed.
   std::optional<uint64_t> PlacesInGroup(const CachedQueue& queue, uint32_t number, const LaneRow& lane);
   bool HasPlaceForSuspect(const CachedQueue& queue, uint32_t number, const LaneRow& lane);
+  uint32_t WeightOf(const CachedQueue& queue, std::string_view group) {
+    return queue.row.had_weights ? ReadGroup(queue, group).weight() : 1;
+  }
+  // That of the lane's group, over all priorities. Tasks without a group count as one, and 0 stands for the line.
+  Share ShareOf(const CachedQueue& queue, uint32_t number, const LaneRow& lane);
   // Whether the lane's next task comes from its rotation. In an ordered group, those that are left there come first.
   bool IsRotationNext(const CachedQueue& queue, const LaneRow& lane) const;
   // The next lane of the same group that has a higher priority and ready tasks; 0 if there is none.

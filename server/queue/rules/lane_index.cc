@@ -11,6 +11,8 @@ constexpr size_t kIndexedQueuesMax = 20'000;
 constexpr size_t kLaneNamesBytesMax = size_t{16} << 20;
 constexpr uint64_t kRefusedNamesMax = 2'000'000;
 constexpr size_t kLaneNameOverheadBytes = 80;
+// A search passes the deleted rows between two turns. So a lane goes back no further than this ahead of the first.
+constexpr uint64_t kTurnsPassedMax = 1000;
 
 }  // namespace
 
@@ -128,7 +130,16 @@ uint64_t LaneIndex::TurnAfterParking(const LaneRow& lane, uint64_t plain_turn) {
   if (front == kParked) return 0;
   const uint64_t turn = lane.turn.number();
   // Further ahead, it would make the next search pass all turns that were taken meanwhile.
-  if (turn <= front) return front - 1;
+  return turn <= front ? front - 1 : IfFree(lane, turn);
+}
+
+uint64_t LaneIndex::TurnAtRest(const LaneRow& lane, uint64_t next_turn) {
+  const uint64_t turn = lane.turn.number();
+  const uint64_t front = next_turn - turn > kTurnsPassedMax ? FirstTurn(lane.lanes, lane.priority) : kParked;
+  return front != kParked && turn + kTurnsPassedMax < front ? front - 1 : IfFree(lane, turn);
+}
+
+uint64_t LaneIndex::IfFree(const LaneRow& lane, uint64_t turn) {
   return ledger_->uncounted().Get(TurnKey(lane.lanes, lane.priority, turn, &key_), &value_) ? 0 : turn;
 }
 

@@ -40,11 +40,13 @@ class LaneIndex {
 
   void AddTurn(const LaneRow& lane, Turn turn);
   void RemoveTurn(const LaneRow& lane, uint64_t turn);
-  // The first turns from `from` on that are not parked. `turns_max` is at least 1.
+  // The first turns from `from` on that are neither active nor parked. `turns_max` is at least 1.
   std::vector<Turn> Next(uint32_t lanes, uint32_t priority, uint64_t from, size_t turns_max);
   // The turn for a parked lane that wakes: ahead of all lanes that have delivered since it was parked. `plain_turn` is
   // that of the tasks without a lane, or kParked. 0 means that the last turn will do.
   uint64_t TurnAfterParking(const LaneRow& lane, uint64_t plain_turn);
+  // The turn for a lane that gets a row again, or 0 for the last. It keeps its number if it can.
+  uint64_t TurnAtRest(const LaneRow& lane, uint64_t next_turn);
   // The first turns that were parked before the queue gave out the turn `before`.
   std::vector<Turn> Parked(uint32_t lanes, uint32_t priority, uint64_t before, size_t turns_max);
 
@@ -61,6 +63,8 @@ class LaneIndex {
   OfQueue& Of(uint32_t lanes);
   // kParked if there is none.
   uint64_t FirstTurn(uint32_t lanes, uint32_t priority);
+  // 0 if another lane has it.
+  uint64_t IfFree(const LaneRow& lane, uint64_t turn);
   Priorities PrioritiesOf(uint32_t lanes);
   std::vector<uint32_t> FindAll(uint32_t lanes, Priorities priorities, std::string_view group);
   // `key_` is the lane's name.

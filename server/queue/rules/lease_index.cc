@@ -16,7 +16,7 @@ void LeaseIndex::Add(uint32_t queue, const TaskRow& row) {
   auto worker = held.leases.find(row.worker_id);
   if (worker == held.leases.end()) worker = held.leases.emplace(row.worker_id, 0).first;
   ++worker->second;
-  if (row.lane != 0) ++in_lane_[row.lane];
+  if (row.lane == 0) ++held.in_line;
   if (row.suspicion != Suspicion::kNone) held.trials.emplace(row.worker_id, Trial{row.sequence, row.alone});
   held.places.insert(held.places.end(), {row.lane, row.sequence});
 }
@@ -24,10 +24,20 @@ void LeaseIndex::Add(uint32_t queue, const TaskRow& row) {
 void LeaseIndex::Remove(uint32_t queue, const TaskRow& row) {
   OfQueue& held = queues_[queue];
   CountDown(&held.leases, row.worker_id);
-  if (row.lane != 0) CountDown(&in_lane_, row.lane);
+  if (row.lane == 0) --held.in_line;
   if (row.suspicion != Suspicion::kNone) held.trials.erase(std::string(row.worker_id));
   held.places.erase({row.lane, row.sequence});
   if (held.leases.empty()) queues_.erase(queue);
+}
+
+void LeaseIndex::CountIn(uint32_t lane, int leases) {
+  if (leases > 0) ++in_lane_[lane];
+  if (leases < 0) CountDown(&in_lane_, lane);
+}
+
+uint64_t LeaseIndex::LeasedInLine(uint32_t queue) const {
+  const auto held = queues_.find(queue);
+  return held == queues_.end() ? 0 : held->second.in_line;
 }
 
 bool LeaseIndex::HoldsAny(uint32_t queue, std::string_view worker_id) const {

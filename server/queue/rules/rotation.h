@@ -23,6 +23,7 @@ inline bool IsReleasedOften(const TaskRow& row) { return row.released.size() > k
 
 // For a task that is not leased.
 inline bool KeepsComingBack(const TaskRow& row) {
+  if (row.resumes) return false;
   return uint64_t{row.attempt - row.attempts_forgiven} + (row.snoozes - row.snoozes_forgiven) > 1 ||
          IsReleasedOften(row);
 }

@@ -36,6 +36,11 @@ bool DeliveryView::VisitLanes(uint64_t from, uint64_t parked_before, const TurnV
       turns = lanes_.Next(row.lanes, priority, turns.empty() ? from : turns.back().turn + 1, kTurnsAtOnce);
       if (!std::ranges::all_of(turns, visit_turn)) return false;
     } while (turns.size() == kTurnsAtOnce);
+    if (from != kParked) {
+      for (const Contender& active : lease_index_.active().Of(row.lanes, priority)) {
+        if (!visit_turn({.turn = active.turn, .lane = active.lane})) return false;
+      }
+    }
     if (parked_before == 0) continue;
     turns = lanes_.Parked(row.lanes, priority, parked_before, kTurnsVisitedMax + 1);
     if (!std::ranges::all_of(turns, visit_turn)) return false;

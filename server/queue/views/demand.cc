@@ -1,10 +1,13 @@
 #include "server/queue/views/demand.h"
 
 #include <algorithm>
+#include <functional>
+#include <map>
 #include <string>
 
 #include "absl/container/flat_hash_set.h"
 #include "server/queue/apply_version.h"
+#include "server/queue/rules/resuming.h"
 #include "server/queue/views/delivery_view.h"
 
 namespace fila::queue {
@@ -14,7 +17,12 @@ namespace {
 class LaneCounter {
  public:
   LaneCounter(DeliveryView* view, Demand* demand)
-      : view_(view), rules_(view->rules()), queue_(view->queue()), demand_(demand) {}
+      : view_(view), rules_(view->rules()), queue_(view->queue()), demand_(demand) {
+    for (const ResumingTask& task : FindResuming(rules_, queue_, kTurnsVisitedMax)) {
+      ++demand_->queue.resuming;
+      ++resuming_[task.group];
+    }
+  }
 
   void Count() {
     const bool ordered = queue_.settings.ordered_groups() || queue_.settings.groups_were_ordered();
@@ -44,7 +52,10 @@ class LaneCounter {
     if (rate.deliveries == 0) {
       demand_->free += tasks;
     } else {
-      demand_->groups.push_back({tasks, group.bucket.At(view_->meta().applied.cluster_time_us, rate)});
+      const auto resuming = resuming_.find(lane.group);
+      demand_->groups.push_back({.tasks = tasks,
+                                 .rate = group.bucket.At(view_->meta().applied.cluster_time_us, rate),
+                                 .resuming = resuming == resuming_.end() ? 0 : resuming->second});
     }
     return true;
   }
@@ -76,7 +87,8 @@ class LaneCounter {
   DeliveryRules& rules_;
   const CachedQueue& queue_;
   Demand* demand_;
-  absl::flat_hash_set<std::string> seen_;  // groups
+  absl::flat_hash_set<std::string> seen_;                  // groups
+  std::map<std::string, uint64_t, std::less<>> resuming_;  // by group
   std::string bytes_;
 };
 
@@ -102,7 +114,9 @@ uint64_t FreeSuspects(DeliveryView* view) {
 }  // namespace
 
 uint64_t Demand::At(int64_t now_us, int64_t span_us) const {
-  const auto soon = [&](const Rated& rated) { return std::min(rated.tasks, rated.rate.Allows(now_us, span_us)); };
+  const auto soon = [&](const Rated& rated) {
+    return std::min(rated.tasks, std::min(rated.tasks, rated.rate.Allows(now_us, span_us)) + rated.resuming);
+  };
   uint64_t ready = free + (unseen_from_us <= Later(now_us, span_us) ? unseen : 0);
   for (const Rated& group : groups) ready += soon(group);
   return leased + std::min(ready, soon(queue));

@@ -21,6 +21,7 @@ struct Demand {
   struct Rated {
     uint64_t tasks = 0;
     TokenBucket rate = {};
+    uint64_t resuming = 0;  // of `tasks`, those that the rate does not count
   };
 
   uint64_t At(int64_t now_us, int64_t span_us = kDemandSpanUs) const;

@@ -61,16 +61,22 @@ class Explainer {
     if (!ready) add(row.held ? ByKey(row) : HoldOf(KindOfDelay(row), 0, row.due_us));
     Lane& lane = LaneOf(row.lane);
     for (const Hold& hold : lane.closed_by) {
+      if (row.resumes && hold.kind() == Hold::KIND_GROUP_RATE) continue;
       if (hold.until_us() == 0 || hold.until_us() >= row.due_us) add(hold);
     }
     if (!lane.row.group.empty()) add(ByGroup(row, lane));
     add(queue_limit_);
     const int64_t next_us = TokenBucket(queue_).NextUs(view_->meta().applied.cluster_time_us);
-    if (next_us > row.due_us) add(HoldOf(Hold::KIND_RATE, RateOf(queue_.settings), next_us));
+    if (next_us > row.due_us && !row.resumes) add(HoldOf(Hold::KIND_RATE, RateOf(queue_.settings), next_us));
     if (!ready) return;
     const bool room_for_trial = rules_.HasRoomForTrial(queue_);
     if (suspect && !room_for_trial) add(trials_);
-    add(lane.row.priority < TopPriority().value() ? TopPriority() : lane.ahead);
+    // It does not wait for a higher priority that waits for a rate.
+    if (lane.row.priority < TopPriority().value()) {
+      if (!row.resumes || next_us == 0) add(TopPriority());
+    } else if (!row.resumes) {
+      add(lane.ahead);
+    }
     const bool some_have_tasks = !view_->lease_index().Leases(queue_.row.number).empty();
     if (NeedsWholeWorker(queue_, row) && some_have_tasks) return add(HoldOf(Hold::KIND_LAST_ATTEMPT));
     add(suspect && room_for_trial ? trials_ : taken_);

@@ -6,6 +6,7 @@
 #include "common/text/names.h"
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/lookup.h"
+#include "server/queue/rows/token_bucket.h"
 #include "server/queue/rules/rotation.h"
 
 namespace fila::queue {
@@ -37,7 +38,12 @@ std::vector<Candidate> TaskPicker::Pick(CachedQueue* queue, const storage::v1::L
 }
 
 std::vector<Candidate> TaskPicker::FindReady(CachedQueue* queue, size_t tasks_max) {
-  std::vector<Candidate> found = queue->row.laned == 0 ? FindPlain(*queue, tasks_max) : FindByTurn(queue, tasks_max);
+  std::vector<Candidate> found;
+  if (queue->row.laned == 0 && queue->row.resuming == 0) {
+    found = FindPlain(*queue, tasks_max);
+  } else {
+    found = entry_.version >= kApplyVersionOfShares ? FindByShare(queue, tasks_max) : FindByTurn(queue, tasks_max);
+  }
   for (Candidate& task : found) {
     if (!task.task_bytes.empty()) continue;
     const bool known = ledger_.Get(TaskKey(queue->row.number, task.task_id, &key_), &task.task_bytes);
@@ -109,6 +115,47 @@ void TaskPicker::FindInLine(const CachedQueue& queue, size_t tasks_max, std::vec
   });
 }
 
+bool TaskPicker::AllowsStart(const CachedQueue& queue) const { return TokenBucket(queue).Allows(entry_.now_us) > 0; }
+
+LaneInTurn TaskPicker::TasksOf(const CachedQueue& queue, uint32_t number, const LaneRow& lane) const {
+  LaneInTurn tasks{.left = lane.ready,
+                   .cursor = {.lane = number, .ready = lane.in_order(), .ready_from = lane.ready_from},
+                   .rotation = lane.rotation};
+  tasks.rotation.rests = !rules_.IsRotationNext(queue, lane);
+  return tasks;
+}
+
+LaneInTurn TaskPicker::PlainTasks(const CachedQueue& queue, uint64_t tasks_max) {
+  LaneInTurn tasks{.left = std::min(tasks_max, queue.row.plain_ready()), .cursor = {}};
+  tasks.plain = FindPlain(queue, tasks.left);
+  std::ranges::reverse(tasks.plain);
+  return tasks;
+}
+
+std::optional<Candidate> TaskPicker::TakeOne(LaneInTurn* lane, size_t expected) {
+  if (lane->left == 0) return std::nullopt;
+  --lane->left;
+  if (lane->cursor.lane == 0) {
+    Candidate task = std::move(lane->plain.back());
+    lane->plain.pop_back();
+    return task;
+  }
+  RotationRow& rotation = lane->rotation;
+  const bool rotates = IsTurnOf(rotation, lane->left + 1);
+  rotation.rests = rotates;
+  if (rotates) {
+    RotatingTask task = std::move(ReadRotation(ledger_.table(), lane->cursor.lane, rotation, 1).front());
+    rotation.from = task.position + 1;
+    --rotation.tasks;
+    return Candidate{.sequence = task.sequence, .task_id = std::move(task.task_id)};
+  }
+  const std::optional<LaneHeads::Row> row = lane_heads_.Next(&lane->cursor, expected);
+  if (!row.has_value()) return std::nullopt;
+  const ReadyRow ready = DecodeReady(row->value);
+  return Candidate{
+      .sequence = row->sequence, .task_id = std::string(ready.task_id), .task_bytes = std::string(ready.task_row)};
+}
+
 std::vector<Candidate> TaskPicker::FindText(CachedQueue* queue, const storage::v1::LeaseCommand& command,
                                             storage::v1::LeaseOutcome* outcome) {
   const bool named = !command.task_ids().empty();
@@ -126,6 +173,7 @@ std::vector<Candidate> TaskPicker::FindNamed(const CachedQueue& queue, const sto
   for (int i = 0; i < std::min(command.task_ids_size(), kNamedTasksMax); ++i) {
     TaskRow row;
     if (!states_.Find(queue, command.task_ids(i), &row) || row.state != TaskState::kReady) continue;
+    if (!row.resumes && !AllowsStart(queue)) continue;
     const bool suspect = row.suspicion != Suspicion::kNone;
     if (suspect ? WaitsAsSuspect(queue, row, command.worker_id()) : WaitsForItsGroup(queue, row)) continue;
     Candidate task{.sequence = row.sequence,
@@ -148,7 +196,10 @@ bool TaskPicker::WaitsForItsGroup(const CachedQueue& queue, const TaskRow& row) 
   if (row.lane == 0) return false;
   std::string bytes;
   const LaneRow lane = rules_.ReadLane(row.lane, &bytes);
-  if (rules_.RoomInGroup(queue, row.lane, lane) == uint64_t{0}) return true;
+  if (row.resumes && rules_.ReadGroup(queue, lane.group).stopped()) return true;
+  const std::optional<uint64_t> room =
+      row.resumes ? rules_.PlacesInGroup(queue, row.lane, lane) : rules_.RoomInGroup(queue, row.lane, lane);
+  if (room == uint64_t{0}) return true;
   if (!rules_.IsOrdered(queue, lane)) return false;
   if (rules_.LaneAhead(lane) != 0) return true;
   if (lane.rotation.tasks > 0) {

@@ -11,8 +11,10 @@
 // delivers 41, 57, then 5, 1, 20, then 3, 10, then 2, 11, and so on.
 //
 // - The line has the tasks without priority and group. All others are in the lane of their priority and group.
-// - The highest priority comes first, and within it the lowest turn. After each delivery, that lane or the line gets a
-//   new turn, behind all others.
+// - The highest priority comes first, and within it the group that holds the fewest tasks (active_lanes.h). Above, each
+//   task ends before the next dequeue, so the lowest turn decides. After a delivery, that lane or the line gets a new
+//   turn, behind all others. A group with weight 3 has three deliveries in a turn.
+// - A task that was interrupted after a new checkpoint comes first among equals, whatever the rates are (resuming.h).
 // - A lane is parked while its group is paused, snoozed, or at its rate or limit. No dequeue reads past it.
 // - Tasks that keep coming back wait in a rotation, first in, first out. It alternates with the other tasks of its
 //   lane (rotation.h).
@@ -29,6 +31,7 @@
 #include <vector>
 
 #include "fila/storage/v1/command.pb.h"
+#include "server/queue/machine/operations/lane_in_turn.h"
 #include "server/queue/machine/state/applied_entry.h"
 #include "server/queue/machine/state/lanes.h"
 #include "server/queue/machine/state/ready_hints.h"
@@ -60,14 +63,15 @@ class TaskPicker {
         ready_hints_(ready_hints),
         states_(states) {}
 
-  // Up to `tasks_max` tasks for this dequeue, in order. That is at least 1, and within the queue's limits.
+  // Up to `tasks_max` tasks for this dequeue, in order. That is at least 1, and within the queue's limits, but its
+  // rate may allow only tasks that resume.
   // `outcome` learns if the dequeue has passed over tasks, or must be tried again.
   std::vector<Candidate> Pick(CachedQueue* queue, const storage::v1::LeaseCommand& command, size_t tasks_max,
                               storage::v1::LeaseOutcome* outcome);
 
  private:
-  struct LaneInTurn;
-  struct Choice;
+  class Contest;
+  class Rounds;
 
   std::vector<Candidate> FindReady(CachedQueue* queue, size_t tasks_max);
   std::vector<Candidate> FindPlain(const CachedQueue& queue, size_t tasks_max);
@@ -82,12 +86,21 @@ class TaskPicker {
   bool WaitsAsSuspect(const CachedQueue& queue, const TaskRow& row, std::string_view worker_id);
   bool WaitsForItsGroup(const CachedQueue& queue, const TaskRow& row);
 
+  // Whether the queue's rate allows a delivery.
+  bool AllowsStart(const CachedQueue& queue) const;
+  LaneInTurn TasksOf(const CachedQueue& queue, uint32_t number, const LaneRow& lane) const;
+  LaneInTurn PlainTasks(const CachedQueue& queue, uint64_t tasks_max);
+  // The lane's next task, if it has one. `expected`: how many it is likely to deliver.
+  std::optional<Candidate> TakeOne(LaneInTurn* lane, size_t expected);
+
+  // task_picker_shares.cc
+
+  // Finds ready tasks if the queue has lanes, or tasks that resume.
+  std::vector<Candidate> FindByShare(CachedQueue* queue, size_t tasks_max);
+
   // task_picker_turns.cc
 
-  bool AddLanes(const CachedQueue& queue, uint32_t priority, uint64_t* turn, Choice* choice,
-                std::vector<LaneInTurn>* lanes);
-  void TakeOne(LaneInTurn* lane, size_t expected, Choice* choice);
-  // Finds ready tasks if the queue has lanes: by priority, and in turns.
+  // The same before kApplyVersionOfShares.
   std::vector<Candidate> FindByTurn(CachedQueue* queue, size_t tasks_max);
 
   // task_picker_suspects.cc

@@ -91,7 +91,7 @@ std::vector<Candidate> TaskPicker::FindForWorker(CachedQueue* queue, const std::
   }
   const size_t others_max = std::min<size_t>(tasks_max, queue->row.ready - queue->row.suspects);
   std::vector<Candidate> found = others_max == 0 ? std::vector<Candidate>() : FindReady(queue, others_max);
-  if (queue->row.suspects == 0) return found;
+  if (queue->row.suspects == 0 || !AllowsStart(*queue)) return found;
   std::optional<Candidate> suspect = FindSuspect(queue);
   if (!suspect.has_value()) return found;
   const bool has_others = !found.empty();

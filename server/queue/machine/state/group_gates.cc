@@ -94,6 +94,10 @@ void GroupGates::Configure(const storage::v1::ConfigureGroupCommand& command, st
   Advance(*queue, &row);
   Store(queue, command.group(), &row);
   MoveLanes(queue, command.group(), row);  // even if it stays open, because its limit may have risen
+  if (!weighs) return;
+  queue->row.had_weights |= settings->has_weight();
+  if (queue->row.laned == 0) return;
+  for (const uint32_t lane : lane_index_.OfGroup(queue->row.lanes, command.group())) lanes_.Reshare(queue, lane);
 }
 
 void GroupGates::HandleDue() {
@@ -204,8 +208,11 @@ void GroupGates::MoveLanes(CachedQueue* queue, std::string_view group, const Gro
 
 LaneTurn GroupGates::TurnOnWaking(const QueueRow& queue, const LaneRow& lane) const {
   if (entry_.version < kApplyVersionOfKeptTurns) return LaneTurn::Last();
-  return LaneTurn(
-      lane_index_.TurnAfterParking(lane, lane.priority == 0 && queue.plain_ready() > 0 ? queue.turn : kParked));
+  const uint64_t plain_turn = lane.priority == 0 && queue.plain_ready() > 0 ? queue.turn : kParked;
+  // Active lanes have no rows, so it must not go behind them just because it finds none.
+  const uint64_t turn = lane_index_.TurnAfterParking(lane, plain_turn);
+  if (turn != 0 || entry_.version < kApplyVersionOfShares) return LaneTurn(turn);
+  return LaneTurn(lane_index_.TurnAtRest(lane, queue.next_turn));
 }
 
 }  // namespace fila::queue

@@ -37,7 +37,7 @@ uint32_t Lanes::NewNumber() {
   }
 }
 
-void Lanes::Write(CachedQueue* queue, uint32_t number, const LaneRow& before, LaneRow* lane) {
+void Lanes::Write(CachedQueue* queue, uint32_t number, const LaneRow& before, Shares shares, LaneRow* lane) {
   const bool ordered = rules_.IsOrdered(*queue, *lane);
   const bool blocked = ordered && rules_.IsGroupBusy(*lane);
   const bool less_busy = lane->busy < before.busy && !lane->group.empty();
@@ -45,6 +45,13 @@ void Lanes::Write(CachedQueue* queue, uint32_t number, const LaneRow& before, La
                                      (ordered && entry_.version >= kApplyVersionOfParkedOrder));
   if (unparks && lane->turn.is_parked()) lane->turn = LaneTurn::Last();
   GiveTurn(queue, number, before.turn, blocked, lane);
+  if (shares == Shares::kChanged && SharesWorkers(*lane)) {
+    if (lane->turn == before.turn && lane->turn.is_waiting()) {
+      RemoveTurn(number, *lane, lane->turn);
+      FileTurn(queue, number, lane);
+    }
+    ReshareSiblings(queue, *lane);
+  }
   if (lane->tasks > 0) {
     Put(number, *lane);
   } else {
@@ -74,14 +81,61 @@ void Lanes::GiveTurn(CachedQueue* queue, uint32_t number, LaneTurn before, bool 
   const bool removed = lane->lanes != queue->row.lanes;
   const bool can_deliver = lane->ready > 0 && (!blocked || turn == LaneTurn::Parked()) && !removed;
   if (can_deliver && !turn.needs_number() && turn == before) return;
-  if (!before.is_none()) lane_index_.RemoveTurn(*lane, before.stored());
+  RemoveTurn(number, *lane, before);
   if (!can_deliver) {
     turn = LaneTurn();
+    lane->streak = 0;
     return;
   }
   if (turn.is_none() && rules_.IsClosed(*queue, lane->group)) turn = LaneTurn::Parked();
   if (turn.needs_number()) turn = turn.Numbered(queue->row.next_turn++);
+  FileTurn(queue, number, lane);
+}
+
+void Lanes::FileTurn(CachedQueue* queue, uint32_t number, LaneRow* lane) {
+  LaneTurn& turn = lane->turn;
+  const Share share = turn.is_waiting() && SharesWorkers(*lane) ? rules_.ShareOf(*queue, number, *lane) : Share();
+  if (share.held > 0) {
+    turn = turn.Active();
+    return lease_index_.active().Add(lane->lanes, lane->priority,
+                                     {.share = share, .turn = turn.number(), .lane = number});
+  }
+  if (turn.is_active()) turn = LaneTurn(lane_index_.TurnAtRest(*lane, queue->row.next_turn));
+  if (turn.needs_number()) turn = turn.Numbered(queue->row.next_turn++);
   lane_index_.AddTurn(*lane, {.turn = turn.stored(), .lane = number});
+}
+
+void Lanes::RemoveTurn(uint32_t number, const LaneRow& lane, LaneTurn turn) {
+  if (turn.is_active()) return lease_index_.active().Remove(number);
+  if (!turn.is_none()) lane_index_.RemoveTurn(lane, turn.stored());
+}
+
+void Lanes::ReshareSiblings(CachedQueue* queue, const LaneRow& lane) {
+  std::string bytes;
+  for (const uint32_t other : lane_index_.Siblings(lane)) {
+    if (!lease_index_.active().Has(other)) continue;
+    LaneRow sibling = rules_.ReadLane(other, &bytes);
+    RemoveTurn(other, sibling, sibling.turn);
+    if (sibling.lanes == queue->row.lanes) {
+      FileTurn(queue, other, &sibling);
+    } else {
+      sibling.turn = LaneTurn();  // it was purged
+    }
+    if (!sibling.turn.is_active()) Put(other, sibling);
+  }
+}
+
+void Lanes::Load(uint32_t queue, uint32_t number) {
+  if (meta_.kept_version < kApplyVersionOfShares) return;
+  std::string leased_bytes;
+  std::string bytes;
+  const LaneRow leased = rules_.ReadLane(number, &leased_bytes);
+  for (const uint32_t other : lane_index_.OfGroup(leased.lanes, leased.group)) {
+    const LaneRow lane = rules_.ReadLane(other, &bytes);
+    if (!lane.turn.is_active() || lease_index_.active().Has(other)) continue;
+    const Share share = rules_.ShareOf(*queues_.Find(queue), other, lane);
+    lease_index_.active().Add(lane.lanes, lane.priority, {.share = share, .turn = lane.turn.number(), .lane = other});
+  }
 }
 
 void Lanes::Put(uint32_t number, const LaneRow& lane) {

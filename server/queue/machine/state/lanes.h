@@ -25,19 +25,33 @@ inline constexpr size_t kParkingsMax = 1000;
 // Not thread-safe.
 class Lanes {
  public:
-  Lanes(const AppliedEntry& entry, Ledger& ledger, MetaRow& meta, QueueCache& queues, LaneIndex& lane_index,
-        DeliveryRules& rules)
-      : entry_(entry), ledger_(ledger), meta_(meta), queues_(queues), lane_index_(lane_index), rules_(rules) {}
+  Lanes(const AppliedEntry& entry, Ledger& ledger, MetaRow& meta, QueueCache& queues, LeaseIndex& lease_index,
+        LaneIndex& lane_index, DeliveryRules& rules)
+      : entry_(entry),
+        ledger_(ledger),
+        meta_(meta),
+        queues_(queues),
+        lease_index_(lease_index),
+        lane_index_(lane_index),
+        rules_(rules) {}
+
+  // Finds the active lanes of this lane's group. Call it for each lane that has leases, once all of them are counted.
+  void Load(uint32_t queue, uint32_t number);
 
   // Lets `edit` change the lane's row, and brings its turn and those of its group up to date. Lane 0 is ignored.
   template <typename Edit>
   void Change(CachedQueue* queue, uint32_t number, const Edit& edit) {
-    if (number == 0) return;
-    std::string bytes;
-    LaneRow lane = rules_.ReadLane(number, &bytes);
-    const LaneRow before = lane;
-    edit(&lane);
-    Write(queue, number, before, &lane);
+    Rewrite(queue, number, Shares::kSame, edit);
+  }
+  // The same when the lane gains a lease (1), loses one (-1), or neither.
+  template <typename Edit>
+  void ChangeLeases(CachedQueue* queue, uint32_t number, int leases, const Edit& edit) {
+    if (number != 0) lease_index_.CountIn(number, leases);
+    Rewrite(queue, number, leases == 0 ? Shares::kSame : Shares::kChanged, edit);
+  }
+  // Sorts the lane anew, by its group's present share.
+  void Reshare(CachedQueue* queue, uint32_t number) {
+    Rewrite(queue, number, Shares::kChanged, [](LaneRow*) {});
   }
   // Creates the lane if it is new. Returns 0 if such a task needs none.
   uint32_t For(CachedQueue* queue, uint32_t priority, std::string_view group);
@@ -55,15 +69,35 @@ class Lanes {
   bool BeginFreeing(CachedQueue* queue);
 
  private:
+  enum class Shares : uint8_t { kSame, kChanged };
+
+  template <typename Edit>
+  void Rewrite(CachedQueue* queue, uint32_t number, Shares shares, const Edit& edit) {
+    if (number == 0) return;
+    std::string bytes;
+    LaneRow lane = rules_.ReadLane(number, &bytes);
+    const LaneRow before = lane;
+    edit(&lane);
+    Write(queue, number, before, shares, &lane);
+  }
   uint32_t NewNumber();
-  void Write(CachedQueue* queue, uint32_t number, const LaneRow& before, LaneRow* lane);
+  void Write(CachedQueue* queue, uint32_t number, const LaneRow& before, Shares shares, LaneRow* lane);
   void Put(uint32_t number, const LaneRow& lane);
   void GiveTurn(CachedQueue* queue, uint32_t number, LaneTurn before, bool blocked, LaneRow* lane);
+  // Enters a turn that is in no index into the one where it belongs.
+  void FileTurn(CachedQueue* queue, uint32_t number, LaneRow* lane);
+  void RemoveTurn(uint32_t number, const LaneRow& lane, LaneTurn turn);
+  bool SharesWorkers(const LaneRow& lane) const {
+    return entry_.version >= kApplyVersionOfShares && !lane.group.empty();
+  }
+  // Sorts the group's other active lanes anew. Its idle ones stay until a dequeue meets them, which most never do.
+  void ReshareSiblings(CachedQueue* queue, const LaneRow& lane);
 
   const AppliedEntry& entry_;
   Ledger& ledger_;
   MetaRow& meta_;
   QueueCache& queues_;
+  LeaseIndex& lease_index_;
   LaneIndex& lane_index_;
   DeliveryRules& rules_;
   std::string key_;

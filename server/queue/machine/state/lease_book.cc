@@ -1,5 +1,6 @@
 #include "server/queue/machine/state/lease_book.h"
 
+#include <set>
 #include <utility>
 
 #include "common/base/invariant.h"
@@ -34,13 +35,18 @@ void LeaseBook::Load() {
     names.emplace_back(value);
     return true;
   });
+  std::set<std::pair<uint32_t, uint32_t>> lanes;  // with their queues
   for (const std::string& bytes : names) {
     const TaskName name = DecodeTaskName(bytes);
     TaskRow row;
     if (!FindRows(ledger_.table(), name.queue, name.task_id, &key_, &row_bytes_, &row)) continue;
     lease_index_.Add(name.queue, row);
     if (!row.request_id.empty()) Report(row.worker_id, row.request_id, 1);
+    if (row.lane == 0) continue;
+    lease_index_.CountIn(row.lane, 1);
+    lanes.emplace(name.queue, row.lane);
   }
+  for (const auto& [queue, lane] : lanes) lanes_.Load(queue, lane);
 }
 
 void LeaseBook::SetDeadline(const CachedQueue& queue, int64_t duration_us, TaskRow* row) const {
@@ -83,6 +89,13 @@ bool LeaseBook::GiveBackSkippedTime(const CachedQueue& queue, std::string_view t
   return true;
 }
 
+void LeaseBook::Acquit(const CachedQueue& queue, TaskRow* row) {
+  lease_index_.Remove(queue.row.number, *row);
+  row->suspicion = Suspicion::kNone;
+  row->alone = false;
+  lease_index_.Add(queue.row.number, *row);
+}
+
 void LeaseBook::Drop(const CachedQueue& queue, TaskRow* row) {
   ledger_.Delete(DueKey(RowKind::kLeaseDue, row->due_us, row->token, &key_));
   deadlines_.Remove(row->due_us);
@@ -94,6 +107,7 @@ void LeaseBook::Drop(const CachedQueue& queue, TaskRow* row) {
   row->extended.clear();
   row->progress.reset();
   row->checkpoint_number = 0;
+  row->advanced = false;
   row->at_time_limit = false;
   row->alone = false;
   row->lacked_room = false;

@@ -11,6 +11,7 @@
 #include "fila/storage/v1/command.pb.h"
 #include "server/queue/machine/state/applied_entry.h"
 #include "server/queue/machine/state/clock_book.h"
+#include "server/queue/machine/state/lanes.h"
 #include "server/queue/outcome.h"
 #include "server/queue/rows/queue_cache.h"
 #include "server/queue/rules/lease_deadlines.h"
@@ -21,8 +22,9 @@ namespace fila::queue {
 // Not thread-safe.
 class LeaseBook {
  public:
-  LeaseBook(const AppliedEntry& entry, Ledger& ledger, LeaseIndex& lease_index, const ClockBook& clock, Hints& hints)
-      : entry_(entry), ledger_(ledger), lease_index_(lease_index), clock_(clock), hints_(hints) {}
+  LeaseBook(const AppliedEntry& entry, Ledger& ledger, LeaseIndex& lease_index, Lanes& lanes, const ClockBook& clock,
+            Hints& hints)
+      : entry_(entry), ledger_(ledger), lease_index_(lease_index), lanes_(lanes), clock_(clock), hints_(hints) {}
 
   // Reads all leases into memory. Call this once, at the start or after a restore.
   void Load();
@@ -36,6 +38,8 @@ class LeaseBook {
   void MoveDeadline(const CachedQueue& queue, std::string_view task_id, const TaskRow& row, int64_t before_us);
   // Moves the deadline by the time that catch-ups have skipped since it was set. Returns false if there was none.
   bool GiveBackSkippedTime(const CachedQueue& queue, std::string_view task_id, TaskRow* row);
+  // A leased suspect becomes an ordinary task, so its worker can take the next one.
+  void Acquit(const CachedQueue& queue, TaskRow* row);
   // Deletes the lease's deadline, and removes it from its request and from `row`.
   void Drop(const CachedQueue& queue, TaskRow* row);
 
@@ -63,6 +67,7 @@ class LeaseBook {
   const AppliedEntry& entry_;
   Ledger& ledger_;
   LeaseIndex& lease_index_;
+  Lanes& lanes_;
   const ClockBook& clock_;
   Hints& hints_;
   LeaseDeadlines deadlines_;

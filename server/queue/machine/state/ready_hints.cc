@@ -5,6 +5,7 @@
 
 #include "server/queue/rows/token_bucket.h"
 #include "server/queue/rules/disk_limit.h"
+#include "server/queue/rules/resuming.h"
 
 namespace fila::queue {
 namespace {
@@ -32,6 +33,11 @@ void ReadyHints::Note(const CachedQueue& queue) {
   hint.ready = rules_.Deliverable(queue, entry_.now_us);
   if (hint.ready > 0) hint.others = std::min(hint.ready, OthersDeliverable(queue));
   hint.ready = std::min(hint.ready, hint.others + queue.row.suspects);
+  if (const uint64_t leasable = rules_.Leasable(queue); queue.row.resuming > 0 && hint.others < leasable) {
+    const uint64_t resuming = FindResuming(rules_, queue, 1).size();  // whatever the rates allow
+    hint.others = std::min(leasable, hint.others + resuming);
+    hint.ready = std::min(leasable, hint.ready + resuming);
+  }
   NoteLimitedWorkers(queue, &hint);
   if (hint.ready > 0) hint.task_bytes = queue.row.bytes / std::max<uint64_t>(queue.row.tasks(), 1);
   if (queue.row.ready > 0) hint.next_us = TokenBucket(queue).NextUs(entry_.now_us);
@@ -58,16 +64,19 @@ uint64_t ReadyHints::OthersDeliverable(const CachedQueue& queue) {
   const uint64_t all = row.ready - row.suspects;
   const bool limited = queue.settings.ordered_groups() || rules_.GroupLimit(queue) != 0 || rules_.HasGates(queue);
   if (!limited || row.laned == 0 || row.wake_before != 0) return all;
-  std::vector<Turn> turns;
+  std::vector<uint32_t> lanes;
   for (uint32_t priority = 0; priority <= kPriorityMax; ++priority) {
-    for (const Turn& turn : lane_index_.Next(row.lanes, priority, 0, kTurnsCountedMax)) turns.push_back(turn);
-    if (turns.size() >= kTurnsCountedMax) return all;
+    const Contenders& active = lease_index_.active().Of(row.lanes, priority);
+    if (active.size() >= kTurnsCountedMax) return all;
+    for (const Contender& contender : active) lanes.push_back(contender.lane);
+    for (const Turn& turn : lane_index_.Next(row.lanes, priority, 0, kTurnsCountedMax)) lanes.push_back(turn.lane);
+    if (lanes.size() >= kTurnsCountedMax) return all;
   }
   uint64_t tasks = row.plain_ready();
   std::string bytes;
-  for (const Turn& turn : turns) {
-    const LaneRow lane = rules_.ReadLane(turn.lane, &bytes);
-    tasks += std::min(lane.ready, rules_.RoomInGroup(queue, turn.lane, lane).value_or(lane.ready));
+  for (const uint32_t number : lanes) {
+    const LaneRow lane = rules_.ReadLane(number, &bytes);
+    tasks += std::min(lane.ready, rules_.RoomInGroup(queue, number, lane).value_or(lane.ready));
   }
   return tasks;
 }

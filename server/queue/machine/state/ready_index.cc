@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "server/queue/rules/resuming.h"
 #include "server/queue/rules/rotation.h"
 
 namespace fila::queue {
@@ -17,6 +18,7 @@ uint64_t ReadyIndex::PositionInRotation(const CachedQueue& queue, const TaskRow&
 
 void ReadyIndex::Add(CachedQueue* queue, std::string_view task_id, const TaskRow& row) {
   if (row.suspicion != Suspicion::kNone) return AddSuspect(queue, task_id, row);
+  if (row.resumes) AddResuming(task_id, row, &queue->row, &ledger_);
   if (row.lane != 0) return EnterLane(queue, task_id, row);
   if (row.position != 0) return JoinRotation(queue->row.number, task_id, row, &queue->row.rotation, &ledger_);
   const uint64_t sequence = row.sequence;
@@ -28,9 +30,10 @@ void ReadyIndex::Add(CachedQueue* queue, std::string_view task_id, const TaskRow
 void ReadyIndex::Remove(CachedQueue* queue, TaskRow* row) {
   QueueRow& counts = queue->row;
   if (row->suspicion != Suspicion::kNone) {
-    RemoveSuspect(queue, row);
+    RemoveSuspect(queue, row, 0);
     return lanes_.Change(queue, row->lane, [](LaneRow* lane) { --lane->busy; });
   }
+  if (row->resumes) RemoveResuming(*row, &counts, &ledger_);
   if (row->in_line && row->token == 0) return;  // still in the line
   if (row->position != 0) {
     if (row->lane == 0) return LeaveRotation(counts.number, *row, &counts.rotation, &ledger_);
@@ -94,28 +97,33 @@ void ReadyIndex::EnterLane(CachedQueue* queue, std::string_view task_id, const T
 
 void ReadyIndex::Take(CachedQueue* queue, const Candidate& candidate, TaskRow* row) {
   if (row->suspicion != Suspicion::kNone) return BeginTrial(queue, row);
+  if (row->resumes) RemoveResuming(*row, &queue->row, &ledger_);
+  // A task that resumes is leased even if a rate has stopped those before it.
+  const bool in_turn = !candidate.out_of_turn && !row->resumes;
   const bool rotates = row->position != 0;
   const auto note_side = [&](uint32_t number, RotationRow* rotation) {
     rotation->rests = rotates && !entry_.Planted(PlantedBug::kRotationFirst);
-    if (rotates && !candidate.out_of_turn) rotation->from = row->position + 1;
+    if (rotates && in_turn) rotation->from = row->position + 1;
     if (rotates) LeaveRotation(number, *row, rotation, &ledger_);
   };
   if (row->lane != 0) {
     --queue->row.laned;
     if (!rotates) lane_heads_.Remove(row->lane, candidate.sequence);
-    return lanes_.Change(queue, row->lane, [&](LaneRow* lane) {
+    return lanes_.ChangeLeases(queue, row->lane, 1, [&](LaneRow* lane) {
       --lane->ready;
       ++lane->busy;
       note_side(row->lane, &lane->rotation);
-      if (!rotates && !candidate.out_of_turn) lane->ready_from = candidate.sequence + 1;
+      if (!rotates && in_turn) lane->ready_from = candidate.sequence + 1;
       lane->others_next = false;
+      if (++lane->streak < rules_.WeightOf(*queue, lane->group)) return;
+      lane->streak = 0;
       lane->turn = LaneTurn::Last();  // its turn is over
     });
   }
   note_side(queue->row.number, &queue->row.rotation);
   if (rotates) return;
   if (!candidate.from_line) {
-    if (!candidate.out_of_turn) queue->row.returned_from = candidate.sequence + 1;
+    if (in_turn) queue->row.returned_from = candidate.sequence + 1;
     if (--queue->row.returned == 0) queue->row.returned_from = kNoSequence;
     ledger_.Delete(SequenceKey(RowKind::kReturned, queue->row.number, candidate.sequence, &key_));
   } else if (candidate.out_of_turn) {
@@ -139,10 +147,10 @@ void ReadyIndex::AddSuspect(CachedQueue* queue, std::string_view task_id, const 
   });
 }
 
-void ReadyIndex::RemoveSuspect(CachedQueue* queue, TaskRow* row) {
+void ReadyIndex::RemoveSuspect(CachedQueue* queue, TaskRow* row, int leases) {
   const uint32_t priority = rules_.PriorityOf(*row);
   ledger_.Delete(SuspectKey(queue->row.number, priority, *row, &key_));
-  lanes_.Change(queue, row->lane, [](LaneRow* lane) { --lane->suspects; });
+  lanes_.ChangeLeases(queue, row->lane, leases, [](LaneRow* lane) { --lane->suspects; });
   row->era = 0;
   queue->passed_over.clear();
   queue->row.suspect_search.blocked = 0;
@@ -152,7 +160,7 @@ void ReadyIndex::RemoveSuspect(CachedQueue* queue, TaskRow* row) {
 }
 
 void ReadyIndex::BeginTrial(CachedQueue* queue, TaskRow* row) {
-  RemoveSuspect(queue, row);
+  RemoveSuspect(queue, row, 1);
   row->alone = NeedsWholeWorker(*queue, *row);
   if (rules_.TakesTurns(*row)) {
     queue->row.others_next = true;

@@ -50,7 +50,8 @@ class ReadyIndex {
   void EnterLane(CachedQueue* queue, std::string_view task_id, const TaskRow& row);
   void Take(CachedQueue* queue, const Candidate& candidate, TaskRow* row);
   void AddSuspect(CachedQueue* queue, std::string_view task_id, const TaskRow& row);
-  void RemoveSuspect(CachedQueue* queue, TaskRow* row);
+  // `leases`: 1 if it is being leased.
+  void RemoveSuspect(CachedQueue* queue, TaskRow* row, int leases);
   // A suspect is being leased.
   void BeginTrial(CachedQueue* queue, TaskRow* row);
 

@@ -211,7 +211,7 @@ void TaskStates::RemoveAll(CachedQueue* queue) {
   if (empty && entry_.version >= kApplyVersionOfLargeSweeps) row.oldest = meta_.next_sequence;
   meta_.task_count -= row.tasks();
   hints_.counts.cancelled += row.tasks();
-  row.ready = row.leased = row.delayed = row.dead = row.returned = row.laned = row.suspects = 0;
+  row.ready = row.leased = row.delayed = row.dead = row.returned = row.laned = row.suspects = row.resuming = 0;
   row.freed_worker.reset();
   row.suspect_search = {};
   row.rotation = {};
@@ -257,7 +257,7 @@ void TaskStates::Leave(CachedQueue* queue, TaskRow* row) {
     case TaskState::kLeased:
       --counts.leased;
       counts.suspect_search.blocked = 0;
-      lanes_.Change(queue, row->lane, [](LaneRow* lane) { --lane->busy; });
+      lanes_.ChangeLeases(queue, row->lane, -1, [](LaneRow* lane) { --lane->busy; });
       keys_.EndLease(queue, *row);
       return leases_.Drop(*queue, row);
     case TaskState::kDelayed:
@@ -324,6 +324,8 @@ void TaskStates::MarkDead(CachedQueue* queue, std::string_view task_id, TaskRow*
   row->state = TaskState::kDead;
   UpdateRetryIndex(queue, task_id, row);
   row->suspicion = Suspicion::kNone;
+  row->resumes = false;
+  row->quick_returns = 0;
   Put(*queue, task_id, *row);
   ledger_.Put(SequenceKey(RowKind::kDead, queue->row.number, row->sequence, &key_), task_id);
   queue->row.dead_from = std::min(queue->row.dead_from, row->sequence);
@@ -416,6 +418,8 @@ void TaskStates::Retire(CachedQueue* queue, std::string_view task_id, TaskRow* r
   row->webhook_id.clear();
   row->snooze_reason.clear();
   row->checkpoint.clear();
+  row->resumes = false;
+  row->quick_returns = 0;
   row->suspicion = Suspicion::kNone;
   Put(*queue, task_id, *row);
   (keyed ? queue->ended_keyed : queue->ended).emplace_back(task_id);

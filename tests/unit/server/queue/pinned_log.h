@@ -33,7 +33,9 @@ inline const std::map<std::string_view, std::string_view> kPinnedGrammar = {
                                      [7 apply_to_existing: $bool]}
         |configure_queue {$queue $call settings {$setting enqueues_paused: false deliveries_paused: false}}
         |[6 configure_group {$queue $group $request change_rate: $bool change_limit: $bool change_pause: $bool
-             settings {(|deliveries_per_1000s: (0|2000) burst: 2) (|max_leased: (0|2)) (|||paused: true)}}]
+             [10 change_weight: $bool change_max_tasks: $bool]
+             settings {(|deliveries_per_1000s: (0|2000) burst: 2) (|max_leased: (0|2)) (|||paused: true)
+                       [10 (|weight: (1|3)) (||max_tasks: (0|9))]}}]
         |([9 clock {seen_revision: $revision lag_us: (1|3)000000 from_us: $now catch_up: $bool}]
           |verify {begin: true}|purge_queue {$queue $request (|number: $number)}
           |delete_queue {$queue number: $number force: $bool})))"},
@@ -69,7 +71,7 @@ inline const std::map<std::string_view, std::string_view> kPinnedGrammar = {
         |default_ttl_us: (0|$span|60000000)|drop_expired: $bool|ordered_groups: $bool|ordered_groups: $bool
         |dead_retention_us: (0|$span)|(max_tasks: (0|0|40)|max_bytes: (0|0|20000))|max_leased: (0|0|5)
         |deliveries_per_1000s: (0|0|5000) burst: (1|4) [7 (|rate_detail {period_us: 900000000 catch_up: true})]
-        |[5 time_limit_us: (0|$span)]|[5 max_leased_per_group: (0|1|3)]
+        |[5 time_limit_us: (0|$span)]|[5 max_leased_per_group: (0|1|3)] [10 max_tasks_per_group: (0|0|15)]
         |[6 group_deliveries_per_1000s: (0|700|3000) group_burst: (1|2)]
         |[7 keep_done_us: (0|5|60|60)000000 keep_done_bytes: (0|9000)]))"},
     {"duration", "lease_duration_us: $span [3 default_duration: $bool]"},

@@ -1,0 +1,64 @@
+#include "server/queue/rules/active_lanes.h"
+
+#include <limits>
+
+#include "common/base/invariant.h"
+
+namespace fila::queue {
+namespace {
+
+// No count of turns makes up for more.
+constexpr uint64_t kSurplusMax = 15;
+
+// How many tasks a group holds beyond those that it would at the load of the lightest one, rounded up.
+uint64_t Surplus(const Share& share, const Share& lightest) {
+  return share.held - share.weight * lightest.held / lightest.weight;
+}
+
+}  // namespace
+
+Contenders::const_iterator NextShare(const Contenders& all, const Contender& one) {
+  return all.upper_bound({.share = one.share, .turn = std::numeric_limits<uint64_t>::max()});
+}
+
+Contenders::const_iterator Winner(const Contenders& all, uint64_t next_turn) {
+  const auto lightest = all.begin();
+  auto winner = lightest;
+  if (all.size() == 1 || winner->resumes) return winner;
+  // Dividing by a power of two is exact, so all nodes agree.
+  auto best_claim = static_cast<double>(next_turn - winner->turn);
+  auto rival = NextShare(all, *lightest);
+  for (size_t loads = 1; loads < kLoadsComparedMax && rival != all.end(); ++loads, rival = NextShare(all, *rival)) {
+    const uint64_t surplus = Surplus(rival->share, lightest->share);
+    if (surplus == 0 && rival->resumes) return rival;
+    if (surplus > kSurplusMax) continue;
+    auto claim = static_cast<double>(next_turn - rival->turn);
+    for (uint64_t task = 0; task < surplus; ++task) claim /= kWaitPerSurplus;
+    if (claim <= best_claim) continue;
+    winner = rival;
+    best_claim = claim;
+  }
+  return winner;
+}
+
+void ActiveLanes::Add(uint32_t lanes, uint32_t priority, const Contender& contender) {
+  const bool is_new = by_lane_.try_emplace(contender.lane, Level(lanes, priority), contender).second;
+  FILA_INVARIANT(is_new, "a lane has two turns");
+  by_level_[{lanes, priority}].insert(contender);
+}
+
+void ActiveLanes::Remove(uint32_t lane) {
+  const auto known = by_lane_.find(lane);
+  FILA_INVARIANT(known != by_lane_.end(), "a lane is active, but its group holds no task");
+  const auto level = by_level_.find(known->second.first);
+  level->second.erase(known->second.second);
+  if (level->second.empty()) by_level_.erase(level);
+  by_lane_.erase(known);
+}
+
+const Contenders& ActiveLanes::Of(uint32_t lanes, uint32_t priority) const {
+  const auto level = by_level_.find({lanes, priority});
+  return level == by_level_.end() ? nobody_ : level->second;
+}
+
+}  // namespace fila::queue

@@ -1,0 +1,76 @@
+// Who gets the next free slot: the group that holds the fewest tasks for its weight, and among equals the one whose turn
+// is oldest (docs/internals/task-rules.md, Order).
+//
+// Fewest first alone would stop a group that holds one long task, for as long as any other holds none. So a group that
+// holds more than its share still wins once it has waited kWaitPerSurplus times as long for each task beyond that
+// share. Waits are counted in turns. The factor grows so fast that even the slowest tasks win only a slot or two.
+#ifndef FILA_SERVER_QUEUE_RULES_ACTIVE_LANES_H_
+#define FILA_SERVER_QUEUE_RULES_ACTIVE_LANES_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <tuple>
+#include <utility>
+
+#include "absl/container/btree_set.h"
+#include "absl/container/flat_hash_map.h"
+
+namespace fila::queue {
+
+inline constexpr double kWaitPerSurplus = 16;
+// How many different loads are compared for one delivery.
+inline constexpr size_t kLoadsComparedMax = 8;
+
+// What a group holds, and what it is entitled to.
+struct Share {
+  bool operator==(const Share&) const = default;
+
+  uint64_t held = 0;
+  uint32_t weight = 1;
+};
+
+// A lane that waits for a delivery. They are sorted by load, and those with equal shares are neighbours.
+struct Contender {
+  bool operator<(const Contender& other) const {
+    const auto key = [](const Contender& a, const Contender& b) {
+      return std::tuple(a.share.held * b.share.weight, a.share.held, !a.resumes, a.turn, a.lane);
+    };
+    return key(*this, other) < key(other, *this);
+  }
+
+  Share share;
+  uint64_t turn = 0;
+  uint32_t lane = 0;
+  bool resumes = false;  // its next task does (resuming.h), so it comes first among equals
+};
+using Contenders = absl::btree_set<Contender>;
+
+// The first contender whose share differs from that of `one`.
+Contenders::const_iterator NextShare(const Contenders& all, const Contender& one);
+// The one that gets the next delivery. There must be one, and all turns are below `next_turn`.
+Contenders::const_iterator Winner(const Contenders& all, uint64_t next_turn);
+
+// The lanes that wait for a turn while their group holds tasks. Their order changes with every lease and every ack, so
+// it is kept only here, instead of in rows of kind kTurn. It is rebuilt at the start from the leases and the rows of
+// their lanes, so it is the same on every node. Not thread-safe.
+class ActiveLanes {
+ public:
+  // `lanes` and `priority` are those in the lane's row.
+  void Add(uint32_t lanes, uint32_t priority, const Contender& contender);
+  void Remove(uint32_t lane);
+  bool Has(uint32_t lane) const { return by_lane_.contains(lane); }
+  // Valid until the next change.
+  const Contenders& Of(uint32_t lanes, uint32_t priority) const;
+
+ private:
+  using Level = std::pair<uint32_t, uint32_t>;
+
+  // Never iterate over these: their order differs between nodes.
+  absl::flat_hash_map<Level, Contenders> by_level_;
+  absl::flat_hash_map<uint32_t, std::pair<Level, Contender>> by_lane_;
+  Contenders nobody_;
+};
+
+}  // namespace fila::queue
+
+#endif  // FILA_SERVER_QUEUE_RULES_ACTIVE_LANES_H_
