@@ -328,6 +328,7 @@ struct QueueRow {
   int64_t held_us = 0;  // since then, that has stopped its deliveries; 0: it has not
   RetryCounts retries;
   uint64_t resuming = 0;     // rows of kind kResuming
+  uint32_t passes = 0;       // as active_lanes.h counts them
   bool had_weights = false;  // otherwise no group's row need be read for its weight
 
   // Ready tasks without priority and group, except suspects.

@@ -1,5 +1,6 @@
 #include "server/queue/rules/active_lanes.h"
 
+#include <algorithm>
 #include <limits>
 
 #include "common/base/invariant.h"
@@ -21,24 +22,27 @@ Contenders::const_iterator NextShare(const Contenders& all, const Contender& one
   return all.upper_bound({.share = one.share, .turn = std::numeric_limits<uint64_t>::max()});
 }
 
-Contenders::const_iterator Winner(const Contenders& all, uint64_t next_turn) {
+Decision Decide(const Contenders& all, uint64_t next_turn, uint32_t passes) {
   const auto lightest = all.begin();
+  if (all.size() == 1 || lightest->resumes) return {.winner = lightest};
   auto winner = lightest;
-  if (all.size() == 1 || winner->resumes) return winner;
   // Dividing by a power of two is exact, so all nodes agree.
   auto best_claim = static_cast<double>(next_turn - winner->turn);
+  bool passes_one = false;
   auto rival = NextShare(all, *lightest);
   for (size_t loads = 1; loads < kLoadsComparedMax && rival != all.end(); ++loads, rival = NextShare(all, *rival)) {
     const uint64_t surplus = Surplus(rival->share, lightest->share);
-    if (surplus == 0 && rival->resumes) return rival;
-    if (surplus > kSurplusMax) continue;
+    if (surplus == 0 && rival->resumes) return {.winner = rival};
+    passes_one |= surplus > 0 && rival->turn < lightest->turn;
+    if (surplus > (passes < kWaitPerSurplus ? 0 : kSurplusMax)) continue;
     auto claim = static_cast<double>(next_turn - rival->turn);
     for (uint64_t task = 0; task < surplus; ++task) claim /= kWaitPerSurplus;
     if (claim <= best_claim) continue;
     winner = rival;
     best_claim = claim;
   }
-  return winner;
+  if (!passes_one || Surplus(winner->share, lightest->share) > 0) return {.winner = winner};
+  return {.winner = winner, .passes = std::min(passes + 1, kWaitPerSurplus)};
 }
 
 void ActiveLanes::Add(uint32_t lanes, uint32_t priority, const Contender& contender) {

@@ -4,6 +4,8 @@
 // Fewest first alone would stop a group that holds one long task, for as long as any other holds none. So a group that
 // holds more than its share still wins once it has waited kWaitPerSurplus times as long for each task beyond that
 // share. Waits are counted in turns. The factor grows so fast that even the slowest tasks win only a slot or two.
+// Among thousands of groups, every wait is long. So it also takes kWaitPerSurplus *passes*: deliveries in a row that
+// went to the lightest group although a heavier one had an older turn.
 #ifndef FILA_SERVER_QUEUE_RULES_ACTIVE_LANES_H_
 #define FILA_SERVER_QUEUE_RULES_ACTIVE_LANES_H_
 
@@ -17,7 +19,7 @@
 
 namespace fila::queue {
 
-inline constexpr double kWaitPerSurplus = 16;
+inline constexpr uint32_t kWaitPerSurplus = 16;
 // How many different loads are compared for one delivery.
 inline constexpr size_t kLoadsComparedMax = 8;
 
@@ -47,8 +49,13 @@ using Contenders = absl::btree_set<Contender>;
 
 // The first contender whose share differs from that of `one`.
 Contenders::const_iterator NextShare(const Contenders& all, const Contender& one);
-// The one that gets the next delivery. There must be one, and all turns are below `next_turn`.
-Contenders::const_iterator Winner(const Contenders& all, uint64_t next_turn);
+
+struct Decision {
+  Contenders::const_iterator winner;
+  uint32_t passes = 0;  // after its delivery
+};
+// Who gets the next delivery. There must be a contender, and all turns are below `next_turn`.
+Decision Decide(const Contenders& all, uint64_t next_turn, uint32_t passes);
 
 // The lanes that wait for a turn while their group holds tasks. Their order changes with every lease and every ack, so
 // it is kept only here, instead of in rows of kind kTurn. It is rebuilt at the start from the leases and the rows of

@@ -28,6 +28,7 @@ class TaskPicker::Contest {
         tasks_max_(tasks_max),
         starts_(TokenBucket(*queue).Allows(picker->entry_.now_us)),
         next_turn_(queue->row.next_turn),
+        passes_(queue->row.passes),
         resuming_(FindResuming(picker->rules_, *queue, tasks_max)) {
     found_.reserve(tasks_max);
   }
@@ -39,18 +40,20 @@ class TaskPicker::Contest {
     Field field{.priority = priority, .active = active, .unseen_share = active.begin(), .lanes_seen = active.size()};
     Open(&field);
     while (missing() > 0 && !field.contenders.empty()) {
-      const auto winner = Winner(field.contenders, next_turn_);
+      const auto [winner, passes] = Decide(field.contenders, next_turn_, passes_);
       const Contender contender = *winner;
       field.contenders.erase(winner);
       if (starts_ == 0 && !contender.resumes) continue;
       const auto [entrant, is_new] = field.entrants.try_emplace(contender.lane);
       if (is_new) entrant->second = Enter(contender.lane);
-      Serve(contender, &entrant->second, &field);
+      if (Serve(contender, &entrant->second, &field)) passes_ = passes;
       if (is_new && missing() > 0) Follow(contender, &field);
     }
   }
 
   std::vector<Candidate> Finish() {
+    if (passes_ != queue_.row.passes) picker_.queues_.Touch(&queue_);
+    queue_.row.passes = passes_;
     for (const uint32_t lane : misplaced_) picker_.lanes_.Reshare(&queue_, lane);
     for (const uint32_t lane : full_) picker_.lanes_.Park(&queue_, lane);
     return std::move(found_);
@@ -98,7 +101,7 @@ class TaskPicker::Contest {
     }
     if (starts_ == 0) return;
     if (field->priority == 0 && queue_.row.plain_ready() > 0 && !field->entrants.contains(0)) {
-      field->contenders.insert({.share = {}, .turn = queue_.row.turn, .lane = 0});
+      Return(&field->entrants.try_emplace(0, Enter(0)).first->second, field);
     }
     if (queue_.row.laned == 0) return;
     AddIdle(0, field);
@@ -144,7 +147,6 @@ class TaskPicker::Contest {
 
   // Adds the lane that was behind this one.
   void Follow(const Contender& contender, Field* field) {
-    if (contender.lane == 0) return;
     if (contender.share.held == 0) {
       field->idle.pop_back();
       AddIdle(contender.turn + 1, field);
@@ -182,15 +184,18 @@ class TaskPicker::Contest {
     return group;
   }
 
-  // Takes a task of the lane that has come up as `contender`, and lets it wait for the next one.
-  void Serve(const Contender& contender, Entrant* entrant, Field* field) {
+  // Takes a task of the lane that has come up as `contender`, and lets it wait for the next one. Returns false if it got none.
+  bool Serve(const Contender& contender, Entrant* entrant, Field* field) {
     Group& group = *entrant->group;
-    if (group.places == 0) return;
-    if (group.share.held != contender.share.held) return Return(entrant, field);
+    if (group.places == 0) return false;
+    if (group.share.held != contender.share.held) {
+      Return(entrant, field);
+      return false;
+    }
     if (contender.resumes) {
       TakeResuming(entrant);
     } else if (!TakeNext(entrant, *field)) {
-      return;
+      return false;
     }
     --group.places;
     ++group.share.held;
@@ -199,6 +204,7 @@ class TaskPicker::Contest {
       entrant->contender.turn = next_turn_++;
     }
     if (missing() > 0) Return(entrant, field);
+    return true;
   }
 
   static void Return(Entrant* entrant, Field* field) {
@@ -238,6 +244,7 @@ class TaskPicker::Contest {
   const size_t tasks_max_;
   uint64_t starts_;  // under the queue's rate
   uint64_t next_turn_;
+  uint32_t passes_;
   const std::vector<ResumingTask> resuming_;
   absl::flat_hash_set<uint64_t> resumed_;  // their places. They are in their lanes too
   absl::node_hash_map<std::string, Group> groups_;

@@ -379,6 +379,7 @@ void TaskStates::MakeDelayed(CachedQueue* queue, std::string_view task_id, TaskR
 
 void TaskStates::Retire(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end, bool in_history) {
   const uint32_t number = queue->row.number;
+  const bool removed = IsRemoved(queue->row, *row);
   --meta_.task_count;
   queue->row.bytes -= row->content_bytes;
   sets_.Leave(std::exchange(row->member_of, 0), end);
@@ -399,7 +400,7 @@ void TaskStates::Retire(CachedQueue* queue, std::string_view task_id, TaskRow* r
       ledger_.Delete(SequenceKey(RowKind::kAttempts, number, row->sequence, &key_));  // a read would count as work
     }
   }
-  const bool keyed = !row->replace_key.empty() && !IsRemoved(queue->row, *row);
+  const bool keyed = !row->replace_key.empty() && !removed;
   UpdateRetryIndex(queue, task_id, row);
   if ((queue->settings.dedup_window_us() == 0 && !keyed) || queue->deleted()) {
     return ledger_.Delete(TaskKey(number, task_id, &key_));

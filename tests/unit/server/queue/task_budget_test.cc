@@ -129,6 +129,7 @@ TEST_F(TaskBudgetTest, OneStepSweepsManyEmptyQueues) {
 TEST_F(TaskBudgetTest, GroupsThatAreBusyWhenTheQueueBecomesOrderedAreReadOnce) {
   const LeaseOutcome leased = BlockManyGroups();
   EXPECT_THAT(Ids(TakeWhileAsked()), ::testing::ElementsAre("free0"));
+  EXPECT_THAT(Ids(TakeWhileAsked()), ::testing::IsEmpty());
   EXPECT_THAT(Ids(Take(1)), ::testing::IsEmpty());
   EXPECT_LT(machine_->work().rows, 10U);
   Run({Ack(leased.tasks(7).task_id(), leased.tasks(7).token())});
@@ -137,7 +138,8 @@ TEST_F(TaskBudgetTest, GroupsThatAreBusyWhenTheQueueBecomesOrderedAreReadOnce) {
 
 TEST_F(TaskBudgetTest, TheyGoOnWhenItIsNoLongerOrdered) {
   BlockManyGroups();
-  TakeWhileAsked();
+  EXPECT_THAT(Ids(TakeWhileAsked()), ::testing::ElementsAre("free0"));
+  EXPECT_THAT(Ids(TakeWhileAsked()), ::testing::IsEmpty());
   Order(false);
   EXPECT_THAT(Ids(TakeWhileAsked()), ::testing::ElementsAre("second0"));
 }

@@ -220,7 +220,7 @@ TEST_F(TaskLimitTest, PrioritiesAndGroupsShareTheLimitsOfTheirQueue) {
   grouped.set_group("g");
   Run({EnqueueTasks({low, grouped, high})});
   LimitRate(1, 2);
-  EXPECT_THAT(Ids(Take(9)), ElementsAre("high", "low"));
+  EXPECT_THAT(Ids(Take(9)), ElementsAre("high", "grouped"));
   Configure([](QueueSettings* settings) { settings->set_max_leased(2); });
   Pass(10 * kSecondUs);
   EXPECT_THAT(Ids(Take(9)), IsEmpty()) << "two tasks are leased";

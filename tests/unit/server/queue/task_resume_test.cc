@@ -20,6 +20,11 @@ using namespace testing;  // NOLINT: the builders
 
 class TaskResume : public CustomerFixture {
  protected:
+  // Creates the queue under older rules, which some tests keep.
+  void SetUp() override {
+    machine_->Apply(log_.Append(EntryKind::kBatch, now_us_, BatchOf({Enqueue({})}, kApplyVersionKept)), Results::kNone);
+  }
+
   void Save(const LeasedTaskOutcome& task, const std::string& checkpoint = "") {
     Command command = Extend(task.task_id(), task.token(), 30 * kSecondUs);
     command.mutable_extend()->mutable_leases(0)->set_checkpoint(checkpoint.empty() ? std::to_string(++saves_)

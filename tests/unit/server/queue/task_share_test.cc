@@ -21,6 +21,11 @@ using namespace testing;  // NOLINT: the builders
 
 class TaskShare : public CustomerFixture {
  protected:
+  // Creates the queue under older rules, which some tests keep.
+  void SetUp() override {
+    machine_->Apply(log_.Append(EntryKind::kBatch, now_us_, BatchOf({Enqueue({})}, kApplyVersionKept)), Results::kNone);
+  }
+
   // Groups have one letter, and "-" stands for none.
   void Fill(const std::string& groups, int tasks, uint32_t priority = 0) {
     for (const char group : groups) {
@@ -104,7 +109,7 @@ TEST_F(TaskShare, AGroupThatHoldsALongTaskGetsFewerTurns) {
   Fill("a", 20);
   Hold(1);
   Fill("b", 200);
-  EXPECT_EQ(std::ranges::count(Cycle(170), 'a'), 10);
+  EXPECT_EQ(std::ranges::count(Cycle(180), 'a'), 10);
 }
 
 TEST_F(TaskShare, AMuchHeavierGroupDoesNotHideOneWithASingleLongTask) {
