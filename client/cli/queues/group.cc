@@ -1,5 +1,6 @@
 // `fila group`: shows the groups of a queue, and limits or pauses one of them.
 #include <algorithm>
+#include <functional>
 #include <ostream>
 #include <utility>
 
@@ -25,6 +26,8 @@ struct GroupArguments {
   // list
   std::optional<uint64_t> limit;
   bool restricted = false;
+  bool failing = false;
+  bool all_queues = false;
   // update
   std::optional<double> rate;
   uint32_t burst = 0;
@@ -53,6 +56,9 @@ absl::StatusOr<v1::ListGroupsResponse> FullestGroups(client::Client& client, v1:
                                                      uint32_t limit) {
   request.set_by_name(limit == 0 || limit > kPageSize);
   request.set_max_groups(request.by_name() ? kPageSize : limit);
+  const auto size_of = [failing = request.only_failing()](const v1::GroupSummary* group) {
+    return failing ? group->retrying() + group->dead() : group->tasks();
+  };
   v1::ListGroupsResponse all;
   for (const auto& page : client::Pages(client, &client::Client::ListGroups, std::move(request))) {
     if (!page.ok()) return page.status();
@@ -61,9 +67,24 @@ absl::StatusOr<v1::ListGroupsResponse> FullestGroups(client::Client& client, v1:
   auto& groups = *all.mutable_groups();
   all.set_total_groups(std::max(all.total_groups(), static_cast<uint64_t>(groups.size())));
   std::stable_sort(groups.pointer_begin(), groups.pointer_end(),
-                   [](const v1::GroupSummary* a, const v1::GroupSummary* b) { return a->tasks() > b->tasks(); });
+                   [&](const v1::GroupSummary* a, const v1::GroupSummary* b) { return size_of(a) > size_of(b); });
   while (limit != 0 && std::cmp_greater(groups.size(), limit)) groups.RemoveLast();
   return all;
+}
+
+// `first`: the heading of the first column, "group" or "queue".
+std::string GroupTable(const v1::ListGroupsResponse& listed, const std::string& first) {
+  if (listed.groups().empty()) return "no groups\n";
+  std::vector<std::vector<std::string>> rows = {
+      {first, "tasks", "ready", "in progress", "retrying", "dead", "own rate", "own max leased", "held by"}};
+  for (const v1::GroupSummary& group : listed.groups()) {
+    const auto failed = [&group](uint64_t tasks) { return group.has_retrying() ? absl::StrCat(tasks) : "?"; };
+    const v1::GroupSettings& own = group.settings();
+    rows.push_back({first == "queue" ? group.queue() : group.group(), absl::StrCat(group.tasks()),
+                    absl::StrCat(group.ready()), absl::StrCat(group.in_progress()), failed(group.retrying()),
+                    failed(group.dead()), OwnRate(own, "-"), OwnLimit(own, "-"), HoldsOf(group)});
+  }
+  return SparseTable(std::move(rows), 3);
 }
 
 int RunGroupList(const Common& common, const GroupArguments& arguments, Console& console) {
@@ -72,27 +93,23 @@ int RunGroupList(const Common& common, const GroupArguments& arguments, Console&
   request.set_queue(arguments.queue);
   request.set_group(arguments.group);
   request.set_only_restricted(arguments.restricted);
+  request.set_only_failing(arguments.failing);
+  request.set_all_queues(arguments.all_queues);
   const auto listed =
       FullestGroups(client, std::move(request), static_cast<uint32_t>(ListLimit(arguments.limit, common.format)));
   if (!listed.ok()) return FailNamed(console, "group list", listed.status());
-  std::vector<std::vector<std::string>> rows = {
-      {"group", "tasks", "ready", "in progress", "own rate", "own max leased", "held by"}};
-  for (const v1::GroupSummary& group : listed->groups()) {
-    if (common.format == Format::kJson) {
-      console.out << Print(ToJson(group)) << '\n';
-      continue;
-    }
-    rows.push_back({group.group(), absl::StrCat(group.tasks()), absl::StrCat(group.ready()),
-                    absl::StrCat(group.in_progress()), OwnRate(group.settings(), "-"), OwnLimit(group.settings(), "-"),
-                    HoldsOf(group)});
+  if (common.format == Format::kJson) {
+    for (const v1::GroupSummary& group : listed->groups()) console.out << Print(ToJson(group)) << '\n';
   }
-  if (common.format == Format::kPeople) {
-    console.out << (rows.size() == 1 ? std::string("no groups\n") : SparseTable(std::move(rows), 3));
-  }
+  if (common.format == Format::kPeople) console.out << GroupTable(*listed, arguments.all_queues ? "queue" : "group");
   console.out.flush();
+  if (!std::all_of(listed->groups().begin(), listed->groups().end(), std::mem_fn(&v1::GroupSummary::has_retrying))) {
+    console.err << "fila: the retries and dead letters of groups are counted once all nodes are upgraded" << std::endl;
+  }
   if (std::cmp_greater(listed->total_groups(), listed->groups_size())) {
-    console.err << "fila: " << (listed->groups_size() == 1 ? "this is" : "these are") << " the fullest of "
-                << listed->total_groups() << " groups; --limit 0 shows all" << std::endl;
+    console.err << "fila: " << (listed->groups_size() == 1 ? "this is" : "these are")
+                << (arguments.failing ? " the worst of " : " the fullest of ") << listed->total_groups()
+                << " groups; --limit 0 shows all" << std::endl;
   }
   return kExitDone;
 }
@@ -180,7 +197,11 @@ void DeclareGroup(Command fila) {
   list.Queue("--queue,queue", to.queue, "queue [default]");
   list.Text("--group,group", to.group, "only this group", NameProblem);
   list.Flag("--restricted", to.restricted, "only groups that are held, or have settings of their own");
+  list.Flag("--failing", to.failing, "only groups with retries or dead letters, the one with the most first");
+  list.Flag("--all-queues", to.all_queues, "with --group: show that group in each queue that has it");
   list.Number("--limit", to.limit, "show at most this many; 0: all [100, or all with --json]", 0, kCountMax);
+  list.Check(
+      [&to](const Console&) { return to.all_queues && to.group.empty() ? "--all-queues requires --group" : ""; });
   const auto add = [&](const char* name, const char* help, Command::Runner<GroupArguments> run) {
     const Command command = group.Add(name, help, to, run);
     command.Queue("--queue,queue", to.queue, "the queue").Required();

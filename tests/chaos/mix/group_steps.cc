@@ -138,6 +138,16 @@ void AGroupsRateOutlivesItsTasks(Story& s) {
             [&](const Reply&) { return s.Call("GetQueueStats").Text(kCounts) == "0 4 0 0"; });
 }
 
+void FailingGroupsAreListed(Story& s) {
+  const std::string group = "group: '$q' ";
+  Add(s, "dies", group);
+  s.Call("Nack", Take(s).Leases() + "reject: true").Settled("results.status", 1);
+  s.Call("EnqueueBatch", Tasks(2, "group: 'healthy'"));
+  const std::string fields = "groups.queue groups.group groups.retrying groups.dead";
+  s.Call("ListGroups", "only_failing: true").Is(fields, s.Name("$q $q 0 1"));
+  s.Call("ListGroups", "queue: '-' all_queues: true " + group).Is(fields, s.Name("$q $q 0 1"));
+}
+
 // All leases are equally long, so their deadlines are as far apart as the deliveries were in cluster time.
 void ExpectRate(std::vector<int64_t> deadlines_us, int64_t interval_us, int64_t burst) {
   std::ranges::sort(deadlines_us);
@@ -191,6 +201,7 @@ std::vector<Step> GroupSteps() {
           {"AWholeGroupIsSnoozed", AWholeGroupIsSnoozed},
           {"AGroupHasItsOwnSettings", AGroupHasItsOwnSettings},
           {"AGroupsRateOutlivesItsTasks", AGroupsRateOutlivesItsTasks},
+          {"FailingGroupsAreListed", FailingGroupsAreListed},
           {"GroupRatesOutlastFaults", GroupRatesOutlastFaults}};
 }
 

@@ -63,7 +63,8 @@ CASES = {
     "FindTask": [Case({"task_id": "one"}, "admin:mail")],
     "RerunTask": [Case(MAIL | {"task_id": "none"}, "admin:mail", True, Code.NOT_FOUND)],
     "EraseTasks": [Case(CHOSEN, "admin:mail", True)],
-    "ListGroups": [Case(MAIL, "admin:mail")],
+    "ListGroups": [Case(MAIL | {"group": "ana"}, "admin:mail"),
+                   Case({"queue": "-", "group": "ana", "all_queues": True}, "admin:mail")],
     "UpdateGroup": [Case(MAIL | {"group": "ana", "settings": {"paused": True}}, "admin:mail", True)],
     "CreateQueue": [Case(MAIL | {"settings": {"max_attempts": 77}}, "admin:mail", True, Code.ALREADY_EXISTS)],
     "UpdateQueue": [Case(MAIL | {"settings": {"max_attempts": 5}, "update_mask": "maxAttempts"}, "admin:mail", True)],
@@ -155,7 +156,8 @@ def code_of(name, response):
         return CODES[response.results[0].result.error.code]
     if name == "EnqueueBatch":
         return CODES[max(result.error.code for result in response.results)]
-    lists = {"ListSchedules": "schedules", "ListSets": "sets", "ListFailures": "failures", "FindTask": "tasks"}
+    lists = {"ListSchedules": "schedules", "ListSets": "sets", "ListFailures": "failures", "FindTask": "tasks",
+             "ListGroups": "groups"}
     hidden = name in lists and not getattr(response, lists[name])
     return Code.PERMISSION_DENIED if hidden else Code.OK
 
@@ -212,7 +214,7 @@ class Permissions(unittest.TestCase):
         """Puts back what an admitted call may have deleted."""
         again = TASK | {"request_id": uuid.uuid4().hex}
         self.assertEqual(self.over_grpc("Enqueue", MAIL | {"task": again}, ROOT), Code.OK)
-        for name in ("CreateSchedule", "OpenSet"):
+        for name in ("CreateSchedule", "OpenSet", "UpdateGroup"):
             self.assertEqual(self.over_grpc(name, CASES[name][0].request, ROOT), Code.OK, name)
 
     def fail_a_task(self):

@@ -113,7 +113,7 @@ class GroupControl(Case):
         self.assertEqual(self.listed("own", "--restricted"), ["vip", "ana", "gone"])
         self.assertEqual(self.listed("own", "bob", "--restricted"), [])
         self.assertRegex(c.fila("group", "list", "own", "vip"),
-                         r"own rate +own max leased +held by\nvip +9 +4 +5 +no limit +5 +group limit\n$")
+                         r"own rate +own max leased +held by\nvip +9 +4 +5 +0 +0 +no limit +5 +group limit\n$")
         self.assertRegex(c.fila("group", "reset", "own", "vip", "--rate"), r"^rate +as the queue says\nmax leased +5\n")
         c.fila("group", "update", "own", "vip", "--max-leased", "0")
         self.assertEqual(by_group(c.lease("own", wait=20)), {"vip": 3})

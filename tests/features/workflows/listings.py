@@ -59,12 +59,43 @@ class Groups(Case):
         _, failed, dead = c.lease("mixed", 3)
         c.settle("nack", failed, delay="3600s")
         c.settle("nack", dead, reject=True)
+        both = {"queue": "mixed", "waits_for": []}
         self.assertEqual(c.json("group", "list", "mixed"),
-                         [{"group": "ana", "tasks": 5, "ready": 1, "in_progress": 2, "waits_for": []},
-                          {"group": "bob", "tasks": 2, "ready": 2, "in_progress": 0, "waits_for": []}])
-        self.assertRegex(c.fila("group", "list", "mixed"), r"^group +tasks +ready +in progress\nana +5 +1 +2\nbob ")
+                         [{"group": "ana", "tasks": 5, "ready": 1, "in_progress": 2, "retrying": 1, "dead": 1, **both},
+                          {"group": "bob", "tasks": 2, "ready": 2, "in_progress": 0, "retrying": 0, "dead": 0, **both}])
+        self.assertRegex(c.fila("group", "list", "mixed"),
+                         r"^group +tasks +ready +in progress +retrying +dead\nana +5 +1 +2 +1 +1\nbob ")
         c.call("queues/mixed:purge", {})
         self.assertEqual(c.fila("group", "list", "mixed"), "no groups\n")
+
+    def test_failing_groups_are_listed_with_the_worst_first(self) -> None:
+        c = self.cluster
+        c.fill("failing", ana=1, zoe=2)
+        first, *others = sorted(c.lease("failing"), key=lambda task: task["task_id"])
+        c.settle("nack", first, delay="3600s")
+        c.settle("nack", *others, reject=True)
+        c.fill("failing", ana=5, **{f"g{number}": 3 for number in range(120)})
+        for limit in "100", "0":
+            listed = c.json("group", "list", "failing", "--failing", "--limit", limit)
+            self.assertEqual([(row["group"], row["retrying"], row["dead"]) for row in listed],
+                             [("zoe", 0, 2), ("ana", 1, 0)])
+        self.assertIn("the worst of 2 groups", self.said("group list failing --failing --limit 1"))
+
+    def test_one_group_is_listed_in_all_queues_that_have_it(self) -> None:
+        c = self.cluster
+        for queue, size in ("each-a", 1), ("each-b", 0), ("each-c", 3), ("each-d", 2):
+            c.fill(queue, wide=size, wider=1)
+        listed = c.json("group", "list", "--group", "wide", "--all-queues")
+        self.assertEqual([(row["queue"], row["tasks"]) for row in listed],
+                         [("each-c", 3), ("each-d", 2), ("each-a", 1)])
+        self.assertRegex(c.fila("group", "list", "--group", "wide", "--all-queues"), r"^queue +tasks.*\neach-c +3 ")
+        path = "queues/-/groups?group=wide&all_queues=true&max_groups=2"
+        self.assertEqual(c.call(path)["total_groups"], "3")
+        page = c.call(f"{path}&by_name=true")
+        rest = c.call(f"{path}&by_name=true&page_token={page['next_page_token']}")
+        self.assertEqual([row["queue"] for row in page["groups"] + rest["groups"]], ["each-a", "each-c", "each-d"])
+        self.assertEqual((rest["next_page_token"], c.call(f"{path}&only_failing=true")["groups"]), ("", []))
+        self.assert_refused("GROUP_INVALID", "queues/-/groups?all_queues=true")
 
     def test_the_fullest_are_found_behind_thousands_of_others(self):
         tasks = [{"group": f"g{number:04}", "priority": number % 3} for number in range(3500)]

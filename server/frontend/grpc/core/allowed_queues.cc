@@ -38,10 +38,9 @@ storage::v1::TaskPage AllowedQueues::FindTask(const QueueStats& queue, const std
   return OrNothing(FindEvenKept(backend_, {.queue = queue.queue, .task_id = task_id}));
 }
 
-storage::v1::TaskPage AllowedQueues::OrNothing(absl::StatusOr<storage::v1::TaskPage> page) {
-  if (page.ok()) return *std::move(page);
-  if (!absl::IsNotFound(page.status())) NoteFailure(page.status());  // a queue that was just deleted has no tasks
-  return {};
+storage::v1::GroupPage AllowedQueues::ListGroups(const std::string& queue, const std::string& from) {
+  if (permit_.Check(queue).has_value()) return {};
+  return OrNothing(backend_->reads().ListGroups(queue, from));
 }
 
 void AllowedQueues::NoteFailure(const absl::Status& failure) {

@@ -26,6 +26,7 @@ class AllowedQueues {
   std::vector<QueueStats> Next();
 
   storage::v1::TaskPage ListTasks(const storage::v1::TaskQuery& query);
+  storage::v1::GroupPage ListGroups(const std::string& queue, const std::string& from);
   // Also looks into the queue's history.
   storage::v1::TaskPage FindTask(const QueueStats& queue, const std::string& task_id);
 
@@ -35,7 +36,12 @@ class AllowedQueues {
   LogIndex index() const { return index_; }
 
  private:
-  storage::v1::TaskPage OrNothing(absl::StatusOr<storage::v1::TaskPage> page);
+  template <typename Page>
+  Page OrNothing(absl::StatusOr<Page> page) {
+    if (page.ok()) return *std::move(page);
+    if (!absl::IsNotFound(page.status())) NoteFailure(page.status());  // a queue that was just deleted is empty
+    return {};
+  }
   void NoteFailure(const absl::Status& failure);
 
   Backend* backend_;

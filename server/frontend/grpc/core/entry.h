@@ -125,16 +125,17 @@ class EntryService final : public MethodTable {
   // `Step` runs on the thread for blocking reads, until it returns false or the store fails.
   template <typename Search, typename Request, typename Plan, typename Response>
   void AcrossQueues(const char* method, Planner<Request, Plan> planner) {
-    const auto start = [](const Arrival& arrival, const Request& request, Plan&& plan, Response* response) {
-      const auto failure = std::make_shared<absl::Status>();
-      const auto search = std::make_shared<Search>(AllowedQueues(arrival.env->backend, arrival.permit, failure.get()),
-                                                   request, std::move(plan), response);
-      const auto more = std::make_shared<bool>(false);
-      const auto read = [search, failure, more](std::string*) {
-        *more = search->Step();
-        return failure->ok() ? grpc::Status::OK : ReadError(*failure, "");
-      };
-      return ReadCall::StartInPages(arrival, request.consistency(), read, [more] { return *more; });
+    AddThrough<Request, Plan, Response>(method, LaterDoorOf(method, Deadline::kChecked), planner,
+                                        &StartSearch<Search, Request, Plan, Response>);
+  }
+
+  // The same if the request has `all_queues`. Otherwise its queue is checked at once, and `handler` runs as for Unary.
+  template <typename Search, typename Request, typename Plan, typename Response>
+  void InOneOrAllQueues(const char* method, Planner<Request, Plan> planner,
+                        grpc::ServerUnaryReactor* (*handler)(const Arrival&, const Request&, Plan&&, Response*)) {
+    const auto start = [handler](const Arrival& arrival, const Request& request, Plan&& plan, Response* response) {
+      const auto chosen = request.all_queues() ? &StartSearch<Search, Request, Plan, Response> : handler;
+      return chosen(arrival, request, std::move(plan), response);
     };
     AddThrough<Request, Plan, Response>(method, LaterDoorOf(method, Deadline::kChecked), planner, start);
   }
@@ -186,6 +187,20 @@ class EntryService final : public MethodTable {
   static void LogDenied(Arrival* arrival, std::optional<std::string_view> queue);
   // For a batch whose tasks name their queues. It logs the first one that is denied.
   static QueueCheck CheckOfOwnQueues(Arrival* arrival);
+
+  template <typename Search, typename Request, typename Plan, typename Response>
+  static grpc::ServerUnaryReactor* StartSearch(const Arrival& arrival, const Request& request, Plan&& plan,
+                                               Response* response) {
+    const auto failure = std::make_shared<absl::Status>();
+    const auto search = std::make_shared<Search>(AllowedQueues(arrival.env->backend, arrival.permit, failure.get()),
+                                                 request, std::forward<Plan>(plan), response);
+    const auto more = std::make_shared<bool>(false);
+    const auto read = [search, failure, more](std::string*) {
+      *more = search->Step();
+      return failure->ok() ? grpc::Status::OK : ReadError(*failure, "");
+    };
+    return ReadCall::StartInPages(arrival, request.consistency(), read, [more] { return *more; });
+  }
 
   template <typename Request, typename Plan, typename Response, typename Start>
   void AddThrough(const char* method, const Door& door, Planner<Request, Plan> planner, Start start) {
@@ -256,6 +271,9 @@ class EntryService final : public MethodTable {
   // A request that arrives as bytes has its queue in the plan. For permissions, a channel or scope is like a queue.
   template <typename Request, typename Plan>
   static std::optional<std::string_view> QueueOf(const Request& request, const Plan& plan) {
+    if constexpr (requires { request.all_queues(); }) {
+      if (request.all_queues()) return std::nullopt;
+    }
     if constexpr (requires { request.queue(); }) return request.queue();
     if constexpr (requires { request.schedule().queue(); }) return request.schedule().queue();
     if constexpr (requires { request.channel(); }) return request.channel();

@@ -47,7 +47,7 @@ constexpr MethodRule kMethodRules[] = {
     {"fila.v1.AdminService.ListCauses", kAdmin, kQueue, kQuiet, "GET", "/v1/queues/{queue}/causes"},
     {"fila.v1.AdminService.ListFailures", kAdmin, kLaterQueue, kQuiet, "GET", "/v1/failures"},
     {"fila.v1.AdminService.FindTask", kAdmin, kLaterQueue, kQuiet, "GET", "/v1/tasks/{task_id}"},
-    {"fila.v1.AdminService.ListGroups", kAdmin, kQueue, kQuiet, "GET", "/v1/queues/{queue}/groups"},
+    {"fila.v1.AdminService.ListGroups", kAdmin, kLaterQueue, kQuiet, "GET", "/v1/queues/{queue}/groups"},
     {"fila.v1.AdminService.UpdateGroup", kAdmin, kQueue, kAudited, "PATCH", "/v1/queues/{queue}/groups/{group}",
      "settings"},
     {"fila.v1.AdminService.CancelTasks", kAdmin, kQueue, kAudited, "POST", "/v1/queues/{queue}/tasks:cancel", "*"},

@@ -195,15 +195,18 @@ Refusal CheckFindTask(const v1::FindTaskRequest& request, std::string* task_id) 
 }
 
 Refusal PlanListGroups(const v1::ListGroupsRequest& request, const ApiSettings&, v1::ListGroupsRequest* plan) {
-  if (Refusal refusal = CheckQueue(request.queue())) return refusal;
+  // With all_queues, the queue is ignored, because the HTTP route can't leave it out.
+  if (Refusal refusal = request.all_queues() ? std::nullopt : CheckQueue(request.queue())) return refusal;
+  if (request.all_queues() && request.group().empty()) {
+    return BadField("group", "GROUP_INVALID", "must not be empty with all_queues");
+  }
   if (request.max_groups() > kPageSizeMax) {
     return BadField("max_groups", "MAX_GROUPS_OUT_OF_RANGE",
                     absl::StrCat("must be 0-1,000, not ", request.max_groups()));
   }
   if (Refusal refusal = CheckName(request.group(), kGroupBytesMax, "group", "GROUP_INVALID")) return refusal;
-  if (!request.page_token().empty() && (!request.by_name() || !request.group().empty())) {
-    return BadPageToken("page_token");
-  }
+  const bool has_pages = request.by_name() && (request.group().empty() || request.all_queues());
+  if (!request.page_token().empty() && !has_pages) return BadPageToken("page_token");
   *plan = request;
   plan->set_queue(QueueOrDefault(request.queue()));
   if (request.max_groups() == 0) plan->set_max_groups(kPageSizeDefault);
