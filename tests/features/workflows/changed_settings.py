@@ -75,7 +75,8 @@ class ChangedSettings(Case):
         c.settle("ack", done)
         c.settle("nack", retried, delay="0s")
         c.settle("nack", dead, reject=True)
-        self.assertIn("has 3 tasks", self.update("past", "--max-tasks", "2"))
+        self.assertEqual(self.update("past", "--max-tasks", "2"), "", "the dead letter does not count")
+        self.assertIn("has 2 tasks", self.update("past", "--max-tasks", "1"))
         self.assertIn("keep their window", self.update("past", "--dedup-window", "1h"))
         self.assertIn("--state dead", self.update("past", "--expired", "drop"))
         for change, counts in ((("--retry-delay", "1m"), [1, 1, 0, 1]), (("--time-limit", "1h"), [2, 0, 0, 1]),
