@@ -3,7 +3,7 @@ fila_layer(NAME fila_queue
     machine/task_attempt.cc machine/task_budget.cc machine/task_cancel.cc machine/task_due.cc machine/task_lease.cc
     machine/task_machine.cc machine/task_room.cc machine/task_set.cc machine/task_update.cc
     machine/operations/debouncer.cc machine/operations/enqueuer.cc machine/operations/expiry_review.cc
-    machine/operations/failure_review.cc
+    machine/operations/failure_review.cc machine/operations/group_room.cc
     machine/operations/id_judge.cc machine/operations/queue_book.cc machine/operations/restorer.cc
     machine/operations/retry_review.cc machine/operations/revoker.cc machine/operations/schedules.cc
     machine/operations/sweeper.cc machine/operations/task_picker.cc machine/operations/task_picker_suspects.cc

@@ -213,6 +213,32 @@ TEST(Upgrade, NewUsesOfIdsWaitForTheLastNode) {
   }
 }
 
+// Node 3 leads, and runs this build. What changes nothing works in every mix, and leaves the same bytes on all nodes.
+TEST(Upgrade, WeightsAndSizesOfGroupsWaitForTheLastNode) {
+  MixedCluster cluster(LastRelease());
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  for (const int id : {3, 2, 1}) {
+    cluster.Replace(id, ThisBuild());
+    ASSERT_TRUE(cluster.WaitUntilWhole());
+    ASSERT_TRUE(cluster.MakeLeader(3));
+    const std::string queue = absl::StrCat("q", id);
+    for (const Words& call :
+         {Words{"queue", "create", queue, "--max-tasks-per-group", "0"},
+          Words{"queue", "update", queue, "--max-tasks-per-group", "0"}, Words{"group", "reset", queue, "ana"}}) {
+      EXPECT_EQ(cluster.Ask(3, call).exit_code, 0) << call[0] << ' ' << call[1];
+    }
+    for (const Words& call : {Words{"queue", "create", queue + "-new", "--max-tasks-per-group", "5"},
+                              Words{"queue", "update", queue, "--max-tasks-per-group", "5"},
+                              Words{"group", "update", queue, "ana", "--max-tasks", "5"},
+                              Words{"group", "update", queue, "ana", "--weight", "5"}}) {
+      const RunResult result = cluster.Ask(3, call);
+      EXPECT_EQ(result.exit_code == 0, id == 1) << result.error;
+      EXPECT_EQ(absl::StrContains(result.error, "need version 0.7.0"), id != 1) << result.error;
+    }
+    cluster.ExpectSameStates();
+  }
+}
+
 // Calls node 2 itself: `fila` and the libraries would go to the leader.
 CallStatus EnqueueWithATimeLimit(MixedCluster* cluster) {
   v1::EnqueueRequest request;

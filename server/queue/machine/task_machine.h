@@ -220,8 +220,8 @@ class TaskMachine {
   Sweeper sweeper_{entry_, ledger_, meta_, queues_, lanes_, gates_, history_, states_, expiry_review_};
   QueueBook queue_book_{entry_, ledger_,      meta_,    queues_, rules_,         lanes_,
                         gates_, ready_hints_, repeats_, states_, expiry_review_, sweeper_};
-  Enqueuer enqueuer_{entry_, ledger_, queues_,    hints_,   repeats_,   sets_,
-                     keys_,  states_, debouncer_, revoker_, queue_book_};
+  Enqueuer enqueuer_{entry_,  ledger_,    queues_,  hints_,      repeats_,    sets_, keys_,
+                     states_, debouncer_, revoker_, queue_book_, lane_index_, rules_};
   Schedules schedules_{entry_, ledger_, meta_, queues_, hints_.counts, repeats_, keys_, states_, enqueuer_};
   Restorer restorer_{entry_, ledger_, meta_, queues_, ready_hints_, leases_};
 

@@ -147,8 +147,7 @@ void TaskMachine::CompleteTask(const storage::v1::CompleteCommand& command, stor
   outcome->set_status(Judge(*queue, row, lease, LeaseEnd::kAcked));
   if (outcome->status() != storage::v1::LEASE_STATUS_OK && !entry_.Planted(PlantedBug::kCompletedTwice)) return;
   Enqueuer::Loads loads;
-  loads[command.ack().queue()] = {.tasks = row.state == TaskState::kDead ? 0 : -1,
-                                  .bytes = -static_cast<int64_t>(row.content_bytes)};
+  loads[command.ack().queue()] = enqueuer_.LoadOfFinishing(*queue, row);
   for (const storage::v1::EnqueueCommand& next : command.follow_ups()) {
     if (!enqueuer_.Refuses(next, &loads, outcome->add_added())) continue;
     outcome->set_refused(true);
@@ -162,7 +161,7 @@ void TaskMachine::CompleteTask(const storage::v1::CompleteCommand& command, stor
   }
   storage::v1::LeaseUpdateOutcome acked;
   Ack(command.ack(), &acked);
-  for (const storage::v1::EnqueueCommand& next : command.follow_ups()) enqueuer_.Enqueue(next, outcome->add_added());
+  for (const storage::v1::EnqueueCommand& next : command.follow_ups()) enqueuer_.AddChecked(next, outcome->add_added());
 }
 
 template <typename List, typename Act>

@@ -19,7 +19,8 @@ constexpr char kEverySetting[] =
     " dedup_window { seconds: 1800 } default_ttl { seconds: 86400 } expired_tasks: EXPIRED_TASKS_DROP"
     " ordered_groups: true dead_letter_retention { seconds: 86400 } max_tasks: 3 max_bytes: 100 max_leased: 1"
     " rate { per_second: 1000.5 burst: 10 } time_limit { seconds: 86400 } max_leased_per_group: 4"
-    " rate_per_group { per_second: 2.5 burst: 3 } keep_done { seconds: 86400 } keep_done_bytes: 5000 ";
+    " rate_per_group { per_second: 2.5 burst: 3 } keep_done { seconds: 86400 } keep_done_bytes: 5000"
+    " max_tasks_per_group: 6 ";
 
 // Matches a task with kTaskFields.
 constexpr char kFilter[] =

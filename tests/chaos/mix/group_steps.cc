@@ -138,6 +138,16 @@ void AGroupsRateOutlivesItsTasks(Story& s) {
             [&](const Reply&) { return s.Call("GetQueueStats").Text(kCounts) == "0 4 0 0"; });
 }
 
+void AFullGroupRefusesOnlyItsOwnTasks(Story& s) {
+  s.Call("CreateQueue", "settings { max_tasks_per_group: 1 }");
+  s.Call("UpdateGroup", "group: 'vip' settings { max_tasks: 2 weight: 3 }").Has("settings", "max_tasks: 2 weight: 3");
+  Add(s, "first", "group: 'usual'");
+  s.Refused("QUEUE_FULL", "Enqueue", "task { group: 'usual' priority: 1 }");
+  s.Call("EnqueueBatch", Tasks(3, "group: 'vip'")).Counts("results.receipt", 2);
+  s.Call("UpdateGroup", "group: 'vip' update_mask { paths: 'max_tasks' }").Is("settings.weight", "3");
+  ExpectCounts(s, "3 0 0 0");
+}
+
 void FailingGroupsAreListed(Story& s) {
   const std::string group = "group: '$q' ";
   Add(s, "dies", group);
@@ -201,6 +211,7 @@ std::vector<Step> GroupSteps() {
           {"AWholeGroupIsSnoozed", AWholeGroupIsSnoozed},
           {"AGroupHasItsOwnSettings", AGroupHasItsOwnSettings},
           {"AGroupsRateOutlivesItsTasks", AGroupsRateOutlivesItsTasks},
+          {"AFullGroupRefusesOnlyItsOwnTasks", AFullGroupRefusesOnlyItsOwnTasks},
           {"FailingGroupsAreListed", FailingGroupsAreListed},
           {"GroupRatesOutlastFaults", GroupRatesOutlastFaults}};
 }

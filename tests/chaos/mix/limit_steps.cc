@@ -121,6 +121,7 @@ void ValuesOutOfRange(Story& s) {
   Invalid(s, "UpdateQueue", "settings { max_attempts: 5 } apply_to_existing: true");
   Invalid(s, "UpdateGroup", "settings { paused: true } group: " + Filler(129));
   Invalid(s, "UpdateGroup", "settings { rate { per_second: 1000001 } } group: 'g'");
+  Invalid(s, "UpdateGroup", "settings { weight: 101 } group: 'g'");
   for (const char* flags : {"snooze: true reject: true", "snooze: true not_begun: true", "whole_group: true"}) {
     Invalid(s, "Nack", StrCat("leases { task_id: 'a' lease_token: 1 } ", flags));
   }

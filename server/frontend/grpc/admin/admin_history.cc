@@ -47,19 +47,22 @@ grpc::ServerUnaryReactor* RerunTask(const Arrival& arrival, const v1::RerunTaskR
                                     std::string&& new_task_id, v1::RerunTaskResponse* response) {
   const WantedTask wanted{
       .queue = QueueOrDefault(request.queue()), .task_id = request.task_id(), .number = request.history_number()};
-  const auto read = [env = arrival.env, wanted, new_task_id, request_id = request.request_id()](std::string* command) {
+  const auto group = std::make_shared<std::string>();
+  const auto read = [env = arrival.env, wanted, new_task_id, group,
+                     request_id = request.request_id()](std::string* command) {
     absl::StatusOr<storage::v1::TaskPage> page = FindKept(env->backend, wanted);
     if (!page.ok()) return ReadError(page.status(), wanted.queue);
     if (page->tasks().empty() || page->tasks(0).kept().content_lost()) {
       return ToGrpcStatus(TaskNotKept(wanted.queue, wanted.task_id));
     }
+    *group = page->tasks(0).group();
     *command = RerunOf(wanted.queue, std::move(*page->mutable_tasks(0)), new_task_id, request_id, env->settings);
     return grpc::Status::OK;
   };
-  const auto answer = [new_task_id, response](const storage::v1::CommandResult& result) {
+  const auto answer = [new_task_id, group, response](const storage::v1::CommandResult& result) {
     if (!result.has_enqueue()) return ToGrpcStatus(Unreadable());
     v1::Receipt receipt;
-    if (const auto error = FillReceipt(result.enqueue(), new_task_id, &receipt)) return ToGrpcStatus(*error);
+    if (const auto error = FillReceipt(result.enqueue(), new_task_id, &receipt, *group)) return ToGrpcStatus(*error);
     response->set_task_id(receipt.task_id());
     response->set_duplicate(receipt.duplicate());
     response->set_index(receipt.index());

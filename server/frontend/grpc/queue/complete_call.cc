@@ -17,10 +17,12 @@
 namespace fila::api {
 namespace {
 
-grpc::Status WhyRefused(const storage::v1::CompleteOutcome& outcome, const std::vector<std::string>& task_ids) {
+grpc::Status WhyRefused(const v1::CompleteAndEnqueueRequest& request, const storage::v1::CompleteOutcome& outcome,
+                        const std::vector<std::string>& task_ids) {
   const int last = outcome.added_size() - 1;
   v1::Receipt unused;
-  std::optional<Error> error = FillReceipt(outcome.added(last), task_ids[static_cast<size_t>(last)], &unused);
+  std::optional<Error> error = FillReceipt(outcome.added(last), task_ids[static_cast<size_t>(last)], &unused,
+                                           request.follow_ups(last).task().group());
   if (!error) return ToGrpcStatus(Unreadable());
   // The worker waits with its lease until the pause ends, as for a full queue. Otherwise it would do the work again.
   if (error->reason == QueuePaused().reason) {
@@ -142,7 +144,7 @@ grpc::ServerUnaryReactor* StartCompletion(const Arrival& arrival, const v1::Comp
     const bool whole = outcome.refused() || outcome.status() != storage::v1::LEASE_STATUS_OK ||
                        outcome.added_size() == static_cast<int>(task_ids.size());
     if (!result.has_complete() || !whole) return ToGrpcStatus(Unreadable());
-    if (outcome.refused()) return WhyRefused(outcome, task_ids);
+    if (outcome.refused()) return WhyRefused(request, outcome, task_ids);
     response->set_status(ToAckStatus(outcome.status()));
     if (IsDone(response->status())) response->set_result_problem(ProblemWithResult(request.lease()));
     for (int i = 0; i < outcome.added_size(); ++i) {

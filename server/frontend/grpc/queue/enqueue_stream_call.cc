@@ -124,7 +124,8 @@ void EnqueueStreamCall::Submit(Backend* node, EnqueuePlan plan, const Refusal& d
   Slot slot{.sequence = in_.sequence(),
             .tasks = static_cast<uint32_t>(in_.tasks_size()),
             .bytes = plan.command.size() + refused * kRefusedTaskBytes +
-                     static_cast<size_t>(in_.tasks_size()) * kTaskAnswerBytes};
+                     static_cast<size_t>(in_.tasks_size()) * kTaskAnswerBytes,
+            .groups = std::move(plan.groups)};
   const bool small = slot.tasks <= kTasksKept && slot.bytes <= kBytesKept && refused == 0;
   EnqueueBundle::Message message{.queue = in_.queue(), .command = std::move(plan.command), .tasks = slot.tasks};
   if (!small) in_ = v1::EnqueueStreamRequest();
@@ -264,7 +265,8 @@ void EnqueueStreamCall::AddResults(Slot* slot, const storage::v1::EnqueueOutcome
       *result.mutable_error() = ToRpcStatus(plan.refused[next_refused++].error);
     } else {
       const uint32_t number = in_command++;
-      if (std::optional<Error> error = answers.Next(first + number, result.mutable_receipt())) {
+      if (std::optional<Error> error =
+              answers.Next(first + number, result.mutable_receipt(), slot->groups.At(number))) {
         *result.mutable_error() = ToRpcStatus(*error);
       } else if (task_ids_ == TaskIds::kKeep) {
         result.mutable_receipt()->set_task_id(plan.task_ids[number]);

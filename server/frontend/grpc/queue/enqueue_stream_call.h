@@ -48,6 +48,7 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
     size_t bytes = 0;
     uint32_t messages = 0;  // in the command that begins with this one
     bool answered = false;
+    TaskGroups groups = {};
     std::unique_ptr<Detail> detail = nullptr;
     connections::Share turn = nullptr;  // until it is answered
   };

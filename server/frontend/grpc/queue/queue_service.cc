@@ -16,12 +16,13 @@
 namespace fila::api {
 namespace {
 
-grpc::ServerUnaryReactor* Enqueue(const Arrival& arrival, const v1::EnqueueRequest&, EnqueuePlan&& plan,
+grpc::ServerUnaryReactor* Enqueue(const Arrival& arrival, const v1::EnqueueRequest& request, EnqueuePlan&& plan,
                                   v1::EnqueueResponse* response) {
-  auto answer = [response,
+  auto answer = [&request, response,
                  task_id = std::move(plan.task_ids.front())](const storage::v1::CommandResult& result) mutable {
     if (!result.has_enqueue()) return ToGrpcStatus(Unreadable());
-    const auto error = FillReceipt(result.enqueue(), std::move(task_id), response->mutable_receipt());
+    const auto error =
+        FillReceipt(result.enqueue(), std::move(task_id), response->mutable_receipt(), request.task().group());
     return error ? ToGrpcStatus(*error) : grpc::Status::OK;
   };
   return StartCommand(arrival, CommandClass::kNewWork, std::move(plan.command), std::move(answer));

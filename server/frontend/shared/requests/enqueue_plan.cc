@@ -215,9 +215,10 @@ Refusal CollectTasks(const Request& request, const ApiSettings& settings, absl::
         return refusal;
       }
       plan->refused.push_back({.position = static_cast<uint32_t>(position), .error = *std::move(refusal)});
-    } else if (task_ids == TaskIds::kKeep) {
-      plan->task_ids.push_back(collector.last_id());
+      continue;
     }
+    if (task_ids == TaskIds::kKeep) plan->task_ids.push_back(collector.last_id());
+    plan->groups.Set(static_cast<size_t>(position) - plan->refused.size(), request.tasks(position).group());
   }
   return std::nullopt;
 }

@@ -32,12 +32,30 @@ inline constexpr std::string_view kOwnQueues = "-";
 // Refuses a queue that the caller may not add tasks to.
 using QueueCheck = std::function<Refusal(std::string_view queue)>;
 
+// The groups of a command's tasks, for the error that says which is full. Takes no memory unless a task has one.
+class TaskGroups {
+ public:
+  // Positions must ascend.
+  void Set(size_t position, const std::string& group) {
+    if (group.empty()) return;
+    groups_.resize(position);
+    groups_.push_back(group);
+  }
+  std::string_view At(size_t position) const {
+    return position < groups_.size() ? groups_[position] : std::string_view();
+  }
+
+ private:
+  std::vector<std::string> groups_;
+};
+
 // The command for a request, and the tasks that are refused.
 struct EnqueuePlan {
   std::string command;                // serialized fila.storage.v1.Command; empty if all tasks were refused
   std::vector<RefusedTask> refused;   // sorted by position
   std::vector<std::string> task_ids;  // ids of the command's tasks, for TaskIds::kKeep
   std::vector<std::string> queues;    // of each task, in an atomic batch for several queues
+  TaskGroups groups;
   Atomicity atomicity = Atomicity::kEachForItself;
   // Set this before planning, if and only if the request's queue is kOwnQueues. Only valid while the plan is made.
   QueueCheck check_own_queue = nullptr;

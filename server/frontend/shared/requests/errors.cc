@@ -290,6 +290,17 @@ Error QueueFull() {
       .retry_after = absl::Milliseconds(500)};
 }
 
+// It has the same reason, because callers should do the same. The metadata shows that other groups have room.
+Error GroupFull(std::string_view group) {
+  Error error = QueueFull();
+  error.message = absl::StrCat(
+      group.empty() ? "The task's group" : "The group " + Quoted({group.data(), group.size()}),
+      " is full (max_tasks_per_group, or its own max_tasks), so the task was not added. Retry when some of its tasks "
+      "have ended, or raise its limit with `fila group update QUEUE GROUP --max-tasks N`.");
+  error.metadata.emplace_back("group", group);
+  return error;
+}
+
 // Clients still retry it, because the limit can be raised.
 Error TaskLargerThanQueue(uint64_t max_bytes) {
   Error error = QueueFull();

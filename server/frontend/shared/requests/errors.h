@@ -99,6 +99,8 @@ Error OtherParent(std::string_view name);
 // The queue accepts no new tasks.
 Error QueuePaused();
 Error QueueFull();
+// `group` is empty if the request does not name it.
+Error GroupFull(std::string_view group);
 // The same for a task that would not even fit into the empty queue.
 Error TaskLargerThanQueue(uint64_t max_bytes);
 

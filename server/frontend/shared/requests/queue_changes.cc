@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/uuid.h"
+#include "common/proto/group_weight.h"
 #include "common/proto/history_bytes.h"
 #include "common/proto/proto_fields.h"
 #include "common/proto/proto_time.h"
@@ -47,6 +48,7 @@ struct Setting {
   uint64_t stored_as_zero = 0;                      // the value that a stored 0 stands for
   // Checks and stores a setting that is not plain.
   Refusal (*copy)(const Public& from, Stored* to) = nullptr;
+  const Feature* feature = nullptr;  // if the last release lacks the setting, which is a plain one
 };
 
 Error BadQueueLease(std::string field) {
@@ -167,6 +169,10 @@ constexpr Setting kSettings[] = {
     {.public_number = Public::kMaxTasksFieldNumber,
      .stored_number = Stored::kMaxTasksFieldNumber,
      .fill = FillNumber<&Stored::max_tasks, &Public::set_max_tasks>},
+    {.public_number = Public::kMaxTasksPerGroupFieldNumber,
+     .stored_number = Stored::kMaxTasksPerGroupFieldNumber,
+     .fill = FillNumber<&Stored::max_tasks_per_group, &Public::set_max_tasks_per_group>,
+     .feature = &kFullGroups},
     {.public_number = Public::kMaxBytesFieldNumber,
      .stored_number = Stored::kMaxBytesFieldNumber,
      .fill = FillNumber<&Stored::max_bytes, &Public::set_max_bytes>},
@@ -221,6 +227,11 @@ Refusal CopySetting(const Setting& setting, const Public& from, const ApiSetting
   std::optional<uint64_t> value = PlainValueOf(setting, from);
   if (!value) return setting.range.error("settings." + setting.name());
   if (setting.reset != nullptr && !IsGiven(setting, from)) value = setting.reset(settings);
+  if (Refusal refusal = setting.feature == nullptr ? std::nullopt : Require(*setting.feature, settings)) {
+    // Until the upgrade is complete, every queue has a 0 here. The last release would store one, unlike this build.
+    const bool changes_nothing = *value == 0 && refusal->code != grpc::StatusCode::UNAVAILABLE;
+    return changes_nothing ? std::nullopt : refusal;
+  }
   SetNumberField(to, setting.stored_field(), *value == setting.stored_as_zero ? 0 : *value);
   return std::nullopt;
 }
@@ -244,9 +255,31 @@ Refusal ChooseGroupSettings(const v1::UpdateGroupRequest& request, storage::v1::
   command->set_change_rate(masked ? std::erase(paths, "rate") > 0 : request.settings().has_rate());
   command->set_change_limit(masked ? std::erase(paths, "max_leased") > 0 : request.settings().has_max_leased());
   command->set_change_pause(masked ? std::erase(paths, "paused") > 0 : request.settings().has_paused());
-  if (!paths.empty()) return BadField("update_mask", "UPDATE_MASK_INVALID", "must name rate, max_leased, paused");
-  if (command->change_rate() || command->change_limit() || command->change_pause()) return std::nullopt;
-  return BadField("settings", "SETTINGS_EMPTY", "must have at least one of rate, max_leased, paused");
+  command->set_change_weight(masked ? std::erase(paths, "weight") > 0 : request.settings().has_weight());
+  command->set_change_max_tasks(masked ? std::erase(paths, "max_tasks") > 0 : request.settings().has_max_tasks());
+  const std::string names = "rate, max_leased, paused, weight, max_tasks";
+  if (!paths.empty()) return BadField("update_mask", "UPDATE_MASK_INVALID", "must name " + names);
+  const bool changes = command->change_rate() || command->change_limit() || command->change_pause() ||
+                       command->change_weight() || command->change_max_tasks();
+  if (changes) return std::nullopt;
+  return BadField("settings", "SETTINGS_EMPTY", "must have at least one of " + names);
+}
+
+// Resetting these needs no feature: until the upgrade is complete, no group has them.
+Refusal CopyWeightAndSize(const v1::GroupSettings& from, const ApiSettings& settings,
+                          storage::v1::ConfigureGroupCommand* command) {
+  if (command->change_weight() && from.has_weight()) {
+    if (from.weight() == 0 || from.weight() > kGroupWeightMax) {
+      return BadField("settings.weight", "WEIGHT_OUT_OF_RANGE", absl::StrCat("must be 1-", kGroupWeightMax));
+    }
+    if (Refusal refusal = Require(kGroupWeights, settings)) return refusal;
+    command->mutable_settings()->set_weight(from.weight());
+  }
+  if (command->change_max_tasks() && from.has_max_tasks()) {
+    if (Refusal refusal = Require(kFullGroups, settings)) return refusal;
+    command->mutable_settings()->set_max_tasks(from.max_tasks());
+  }
+  return std::nullopt;
 }
 
 std::string Pausing(const std::string& queue, bool deliveries, bool enqueues, bool paused) {
@@ -272,6 +305,7 @@ Refusal PlanQueueChange(const v1::CreateQueueRequest& request, const ApiSettings
   storage::v1::ConfigureQueueCommand* configure = made.mutable_configure_queue();
   configure->set_create(true);
   for (const Setting& setting : kSettings) {
+    if (setting.feature != nullptr && PlainValueOf(setting, request.settings()) == 0U) continue;
     if (Refusal refusal = CopySetting(setting, request.settings(), settings, configure->mutable_settings()))
       return refusal;
   }
@@ -325,7 +359,7 @@ Refusal PlanQueueChange(const v1::ResumeQueueRequest& request, const ApiSettings
   return std::nullopt;
 }
 
-Refusal PlanQueueChange(const v1::UpdateGroupRequest& request, const ApiSettings&, std::string* command) {
+Refusal PlanQueueChange(const v1::UpdateGroupRequest& request, const ApiSettings& settings, std::string* command) {
   if (Refusal refusal = CheckQueue(request.queue())) return refusal;
   if (request.group().empty()) return BadField("group", "GROUP_INVALID", "must not be empty");
   if (Refusal refusal = CheckName(request.group(), kGroupBytesMax, "group", "GROUP_INVALID")) return refusal;
@@ -338,6 +372,7 @@ Refusal PlanQueueChange(const v1::UpdateGroupRequest& request, const ApiSettings
     if (Refusal refusal = PlanRate(from.rate(), "settings.rate", to)) return refusal;
   }
   if (configure->change_limit() && from.has_max_leased()) to->set_max_leased(from.max_leased());
+  if (Refusal refusal = CopyWeightAndSize(from, settings, configure)) return refusal;
   to->set_paused(configure->change_pause() && from.paused());
   configure->set_queue(QueueOrDefault(request.queue()));
   configure->set_group(request.group());
@@ -377,6 +412,8 @@ void FillSettings(const storage::v1::GroupSettings& from, v1::GroupSettings* to)
   if (from.has_deliveries_per_1000s()) FillRate(RateOf(from), to->mutable_rate());
   if (from.has_max_leased()) to->set_max_leased(from.max_leased());
   if (from.paused()) to->set_paused(true);
+  if (from.has_weight()) to->set_weight(from.weight());
+  if (from.has_max_tasks()) to->set_max_tasks(from.max_tasks());
 }
 
 }  // namespace fila::api

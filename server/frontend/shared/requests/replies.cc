@@ -17,10 +17,11 @@ using storage::v1::EnqueueException;
 namespace {
 
 // Why a task was refused, unless it has another task's id or was in an atomic batch with such a task.
-std::optional<Error> RefusalByQueue(const EnqueueException& exception) {
+std::optional<Error> RefusalByQueue(const EnqueueException& exception, std::string_view group) {
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED) return QueuePaused();
   if (exception.exceeded_max_bytes() != 0) return TaskLargerThanQueue(exception.exceeded_max_bytes());
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL) return QueueFull();
+  if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_GROUP_FULL) return GroupFull(group);
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN) return SetNotOpen();
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_OUTSIDE_SET) return TaskOutsideSet();
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_ID_CANCELLED) return TaskIdEnded(EndedAs::kCancelled);
@@ -39,7 +40,7 @@ void FillProgress(const storage::v1::Progress& from, v1::TaskProgress* to) {
 EnqueueAnswers::EnqueueAnswers(const storage::v1::EnqueueOutcome& outcome)
     : outcome_(outcome), epoch_(ToString(Epoch{outcome.round(), NodeId{outcome.node()}})) {}
 
-std::optional<Error> EnqueueAnswers::Next(uint32_t position, v1::Receipt* receipt) {
+std::optional<Error> EnqueueAnswers::Next(uint32_t position, v1::Receipt* receipt, std::string_view group) {
   while (next_exception_ < outcome_.exceptions_size() && outcome_.exceptions(next_exception_).position() < position) {
     ++next_exception_;
   }
@@ -56,7 +57,7 @@ std::optional<Error> EnqueueAnswers::Next(uint32_t position, v1::Receipt* receip
   const EnqueueException& exception = outcome_.exceptions(next_exception_);
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_ABORTED) return BatchAborted();
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_CONFLICT) return TaskIdConflict("");
-  if (std::optional<Error> error = RefusalByQueue(exception)) return error;
+  if (std::optional<Error> error = RefusalByQueue(exception, group)) return error;
   receipt->set_epoch(ToString(Epoch{exception.round(), NodeId{exception.node()}}));
   receipt->set_index(exception.index());
   receipt->set_duplicate(exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE);
@@ -76,7 +77,7 @@ namespace {
 // such tasks.
 std::optional<Error> AtomicFailure(const EnqueuePlan& plan, const storage::v1::EnqueueOutcome& outcome) {
   for (const EnqueueException& exception : outcome.exceptions()) {
-    if (std::optional<Error> error = RefusalByQueue(exception)) {
+    if (std::optional<Error> error = RefusalByQueue(exception, plan.groups.At(exception.position()))) {
       if (exception.position() >= plan.queues.size()) return error;
       const std::string& queue = plan.queues[exception.position()];
       const std::string field = "tasks[" + std::to_string(exception.position()) + "]";
@@ -97,9 +98,9 @@ std::optional<Error> AtomicFailure(const EnqueuePlan& plan, const storage::v1::E
 
 }  // namespace
 
-std::optional<Error> FillReceipt(const storage::v1::EnqueueOutcome& outcome, std::string task_id,
-                                 v1::Receipt* receipt) {
-  std::optional<Error> error = EnqueueAnswers(outcome).Next(0, receipt);
+std::optional<Error> FillReceipt(const storage::v1::EnqueueOutcome& outcome, std::string task_id, v1::Receipt* receipt,
+                                 std::string_view group) {
+  std::optional<Error> error = EnqueueAnswers(outcome).Next(0, receipt, group);
   if (error && error->code == grpc::StatusCode::ALREADY_EXISTS) error->metadata.emplace_back("task_id", task_id);
   receipt->set_task_id(std::move(task_id));
   return error;
@@ -121,7 +122,7 @@ std::optional<Error> FillBatch(EnqueuePlan&& plan, const storage::v1::EnqueueOut
       *one->mutable_error() = ToRpcStatus(plan.refused[next_refused++].error);
       continue;
     }
-    if (std::optional<Error> error = answers.Next(in_command, one->mutable_receipt())) {
+    if (std::optional<Error> error = answers.Next(in_command, one->mutable_receipt(), plan.groups.At(in_command))) {
       *one->mutable_error() = ToRpcStatus(*error);
     } else {
       one->mutable_receipt()->set_task_id(std::move(plan.task_ids[in_command]));

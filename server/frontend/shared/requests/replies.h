@@ -22,8 +22,8 @@ class EnqueueAnswers {
   // `outcome` outlives this object.
   explicit EnqueueAnswers(const storage::v1::EnqueueOutcome& outcome);
 
-  // Fills in everything except the task's id. If the task was not added, returns the error.
-  std::optional<Error> Next(uint32_t position, v1::Receipt* receipt);
+  // Fills in everything except the task's id. If the task was not added, returns the error. That can name the task's `group`.
+  std::optional<Error> Next(uint32_t position, v1::Receipt* receipt, std::string_view group = {});
 
  private:
   const storage::v1::EnqueueOutcome& outcome_;
@@ -32,7 +32,8 @@ class EnqueueAnswers {
 };
 
 // Fills in the receipt for the only task of a command, or returns why the task was not added.
-std::optional<Error> FillReceipt(const storage::v1::EnqueueOutcome& outcome, std::string task_id, v1::Receipt* receipt);
+std::optional<Error> FillReceipt(const storage::v1::EnqueueOutcome& outcome, std::string task_id, v1::Receipt* receipt,
+                                 std::string_view group = {});
 
 // Fills in the results of all tasks in the request's order, including the refused ones. If a task of an atomic batch
 // conflicts, returns an error for the whole batch.

@@ -65,12 +65,17 @@ Refusal CopyOverlap(const v1::Schedule& from, storage::v1::Schedule* to) {
   return std::nullopt;
 }
 
+bool IsInGroup(const storage::v1::ScheduleState& state) {
+  const auto& tasks = state.schedule().enqueue().tasks();
+  return !tasks.empty() && !tasks[0].group().empty();
+}
+
 std::string ProblemOf(const storage::v1::ScheduleState& state) {
   switch (state.problem()) {
     case storage::v1::SCHEDULE_PROBLEM_QUEUE_PAUSED:
       return "the queue is paused";
     case storage::v1::SCHEDULE_PROBLEM_QUEUE_FULL:
-      return "the queue is full";
+      return IsInGroup(state) ? "the queue or the task's group is full" : "the queue is full";
     case storage::v1::SCHEDULE_PROBLEM_TIME_ZONE:
       return absl::StrCat("the leader does not know the time zone ", state.schedule().time_zone(), " (package tzdata)");
     default:

@@ -24,6 +24,8 @@ using storage::v1::EnqueueOutcome;
 using storage::v1::SetState;
 
 constexpr EnqueueExceptionKind kOutsideSet = storage::v1::ENQUEUE_EXCEPTION_KIND_OUTSIDE_SET;
+constexpr EnqueueExceptionKind kQueueIsFull = storage::v1::ENQUEUE_EXCEPTION_KIND_FULL;
+constexpr EnqueueExceptionKind kGroupIsFull = storage::v1::ENQUEUE_EXCEPTION_KIND_GROUP_FULL;
 // A refusal under this id is about a whole command. No task has an id with a control character.
 constexpr std::string_view kWholeCommand = "\1";
 // Otherwise one dead letter would keep a temporary queue for ever.
@@ -67,19 +69,35 @@ bool WantsSet(const TaskToAddView& task, uint32_t apply_version) {
 }  // namespace
 
 void Enqueuer::Enqueue(const EnqueueView& command, EnqueueOutcome* outcome) {
+  Add(command, Groups::kUnchecked, outcome);
+}
+
+void Enqueuer::Add(const EnqueueView& command, Groups groups, EnqueueOutcome* outcome) {
   outcome->set_round(entry_.epoch.round);
   outcome->set_node(ToInt(entry_.epoch.node));
   outcome->set_index(entry_.index);
   CachedQueue* queue = FindQueueOf(command);
   Load load;
-  if (command.atomic && RefuseAll(queue, command, &load, outcome)) return;
+  if (command.atomic && RefuseAll(queue, command, groups, &load, outcome)) return;
+  if (command.atomic) groups = Groups::kChecked;
   if (queue == nullptr || queue->deleted()) queue = CreateQueueFor(command);
-  for (uint32_t i = 0; i < command.tasks.size(); ++i) AddTask(queue, command, i, outcome);
+  for (uint32_t i = 0; i < command.tasks.size(); ++i) AddTask(queue, command, i, groups, outcome);
 }
 
 void Enqueuer::Enqueue(const storage::v1::EnqueueCommand& command, EnqueueOutcome* outcome) {
   ViewEnqueue(command, &enqueue_);
   Enqueue(enqueue_, outcome);
+}
+
+void Enqueuer::AddChecked(const storage::v1::EnqueueCommand& part, EnqueueOutcome* outcome) {
+  ViewEnqueue(part, &enqueue_);
+  Add(enqueue_, Groups::kChecked, outcome);
+}
+
+Enqueuer::Load Enqueuer::LoadOfFinishing(const CachedQueue& queue, const TaskRow& row) {
+  Load load{.tasks = row.state == TaskState::kDead ? 0 : -1, .bytes = -static_cast<int64_t>(row.content_bytes)};
+  group_room_.Finish(queue, row, &load.groups);
+  return load;
 }
 
 CachedQueue* Enqueuer::CreateQueueFor(const EnqueueView& command) {
@@ -95,11 +113,13 @@ CachedQueue* Enqueuer::CreateQueueFor(const EnqueueView& command) {
   return queue_book_.Create(command.queue, settings);
 }
 
-bool Enqueuer::RefuseAll(CachedQueue* queue, const EnqueueView& command, Load* load, EnqueueOutcome* outcome) {
+bool Enqueuer::RefuseAll(CachedQueue* queue, const EnqueueView& command, Groups groups, Load* load,
+                         EnqueueOutcome* outcome) {
   if (entry_.version < kApplyVersionOfRepeatsAcrossParts) load->added.clear();
   std::map<uint32_t, EnqueueExceptionKind> refused;
   std::vector<std::string_view> welcome;  // new tasks that the queue would take
   bool full = false;
+  bool group_full = false;
   storage::v1::SetState set;
   for (uint32_t i = 0; i < command.tasks.size(); ++i) {
     const TaskToAddView& task = command.tasks[i];
@@ -120,9 +140,11 @@ bool Enqueuer::RefuseAll(CachedQueue* queue, const EnqueueView& command, Load* l
       const uint64_t bytes = BytesOf(command, task);
       const int64_t bytes_before = load->bytes;
       AddLoad(*queue, task, use, bytes, load);
+      load->fits_group = groups == Groups::kChecked || AddToGroup(*queue, task, use, row, &load->groups);
       if (const auto why = WhyRefused(queue, command, task, *load)) {
         refused[i] = *why;
-        full = full || *why == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL;
+        full = full || *why == kQueueIsFull;
+        group_full = group_full || *why == kGroupIsFull;
         // Otherwise all later tasks would count as refused too, and an almost empty queue would be reported as full.
         if (IsOversized(*queue, bytes)) load->bytes = bytes_before;
       } else {
@@ -132,11 +154,10 @@ bool Enqueuer::RefuseAll(CachedQueue* queue, const EnqueueView& command, Load* l
     if (first != hash) refused[i] = storage::v1::ENQUEUE_EXCEPTION_KIND_CONFLICT;
   }
   if (refused.empty()) return false;
-  if (full && entry_.version >= kApplyVersionOfRefusals) {
+  if ((full || group_full) && entry_.version >= kApplyVersionOfRefusals) {
     // Once there is room, a late copy of the command must not add these either.
-    for (const std::string_view task_id : welcome) {
-      repeats_.KeepRefusal(queue, task_id, command.call, storage::v1::ENQUEUE_EXCEPTION_KIND_FULL);
-    }
+    const EnqueueExceptionKind why = full ? kQueueIsFull : kGroupIsFull;
+    for (const std::string_view task_id : welcome) repeats_.KeepRefusal(queue, task_id, command.call, why);
   }
   for (uint32_t i = 0; i < command.tasks.size(); ++i) {
     const auto why = refused.find(i);
@@ -149,7 +170,7 @@ bool Enqueuer::RefuseAll(CachedQueue* queue, const EnqueueView& command, Load* l
 void Enqueuer::AddRefusal(const CachedQueue* queue, const EnqueueView& command, uint32_t position,
                           EnqueueExceptionKind why, EnqueueOutcome* outcome) const {
   AddException(outcome, position, why, nullptr);
-  if (why != storage::v1::ENQUEUE_EXCEPTION_KIND_FULL) return;
+  if (why != kQueueIsFull) return;
   const TaskToAddView& task = command.tasks[position];
   if (IsOversized(*queue, BytesOf(command, task))) {
     outcome->mutable_exceptions()->rbegin()->set_exceeded_max_bytes(queue->settings.max_bytes());
@@ -177,6 +198,12 @@ std::optional<EnqueueExceptionKind> Enqueuer::WhyRefused(CachedQueue* queue, con
     NoteEvent(*queue, queue->settings.enqueues_paused() ? TaskEvent::kRefusedPaused : TaskEvent::kRefusedFull, hints_);
     return why;
   }
+  // No event: a group's limit protects the queue, whose health is not in doubt.
+  if (!load.fits_group) {
+    repeats_.KeepRefusal(queue, task.task_id, command.call, kGroupIsFull);
+    ++hints_.counts.refused;
+    return kGroupIsFull;
+  }
   return repeats_.KeptRefusal(*queue, task.task_id, command.call);
 }
 
@@ -193,7 +220,8 @@ bool Enqueuer::RefuseOutsider(CachedQueue* queue, const EnqueueView& command, co
   return true;
 }
 
-void Enqueuer::AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t position, EnqueueOutcome* outcome) {
+void Enqueuer::AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t position, Groups groups,
+                       EnqueueOutcome* outcome) {
   const TaskToAddView& task = command.tasks[position];
   TaskRow first;
   const uint64_t hash = ContentHash(command, task);
@@ -208,6 +236,7 @@ void Enqueuer::AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t 
   const uint64_t bytes = BytesOf(command, task);
   Load load;
   AddLoad(*queue, task, use, bytes, &load);
+  load.fits_group = groups == Groups::kChecked || AddToGroup(*queue, task, use, first, &load.groups);
   if (const auto why = WhyRefused(queue, command, task, load))
     return AddRefusal(queue, command, position, *why, outcome);
   if (use.kind != IdUse::Kind::kNew) ids_.HandOver(queue, task.task_id, first);
@@ -300,7 +329,7 @@ void Enqueuer::EnqueueSeveral(const storage::v1::EnqueueSeveralCommand& command,
       }
     } else {
       EnqueueOutcome added;
-      Enqueue(part, &added);
+      command.atomic() ? AddChecked(part, &added) : Enqueue(part, &added);
       for (auto& exception : *added.mutable_exceptions()) exception.set_position(first + exception.position());
       for (auto& warning : *added.mutable_warnings()) warning.set_position(first + warning.position());
       outcome->MergeFrom(added);
@@ -311,7 +340,7 @@ void Enqueuer::EnqueueSeveral(const storage::v1::EnqueueSeveralCommand& command,
 
 bool Enqueuer::Refuses(const storage::v1::EnqueueCommand& part, Loads* loads, EnqueueOutcome* outcome) {
   ViewEnqueue(part, &enqueue_);
-  return RefuseAll(FindQueueOf(enqueue_), enqueue_, &(*loads)[part.queue()], outcome);
+  return RefuseAll(FindQueueOf(enqueue_), enqueue_, Groups::kUnchecked, &(*loads)[part.queue()], outcome);
 }
 
 void Enqueuer::AddFollowUp(SetState* set) {
@@ -391,6 +420,12 @@ void Enqueuer::AddLoad(const CachedQueue& queue, const TaskToAddView& task, cons
   load->bytes += static_cast<int64_t>(bytes - freed.value_or(0));
 }
 
+bool Enqueuer::AddToGroup(const CachedQueue& queue, const TaskToAddView& task, const IdUse& use, const TaskRow& first,
+                          GroupLoad* load) {
+  if (use.kind == IdUse::Kind::kRedrive) return group_room_.Revive(queue, task, first, load);
+  return debouncer_.Handles(task) ? group_room_.Replace(queue, task, load) : group_room_.Add(queue, task, load);
+}
+
 bool Enqueuer::IsTooMuch(const CachedQueue& queue, const Load& load) const {
   const storage::v1::QueueSettings& limits = queue.settings;
   const uint64_t uncounted = entry_.version >= kApplyVersionOfUncountedDead ? queue.row.dead : 0;
@@ -423,7 +458,7 @@ std::optional<EnqueueException> Enqueuer::RefusalOfPart(const storage::v1::Enque
     const EnqueueException& cause = *std::ranges::find_if(refused.exceptions(), [](const EnqueueException& one) {
       return one.kind() != storage::v1::ENQUEUE_EXCEPTION_KIND_ABORTED;
     });
-    const bool passes = cause.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL ||
+    const bool passes = cause.kind() == kQueueIsFull || cause.kind() == kGroupIsFull ||
                         cause.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED;
     if (passes) repeats_.KeepRefusal(queue, kWholeCommand, part.call(), cause.kind());
     return cause;

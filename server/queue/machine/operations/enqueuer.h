@@ -10,6 +10,7 @@
 
 #include "fila/storage/v1/command.pb.h"
 #include "server/queue/machine/operations/debouncer.h"
+#include "server/queue/machine/operations/group_room.h"
 #include "server/queue/machine/operations/id_judge.h"
 #include "server/queue/machine/operations/queue_book.h"
 #include "server/queue/machine/operations/revoker.h"
@@ -40,12 +41,14 @@ class Enqueuer {
       std::string_view set;
     };
     std::map<std::string_view, NewTask> added = {};  // by id; only RefuseAll fills it
+    GroupLoad groups = {};
+    bool fits_group = true;  // the newest task does
   };
   using Loads = std::map<std::string_view, Load>;  // by queue
 
   Enqueuer(const AppliedEntry& entry, const Ledger& ledger, QueueCache& queues, Hints& hints, Repeats& repeats,
            SetBook& sets, KeyIndex& keys, TaskStates& states, Debouncer& debouncer, Revoker& revoker,
-           QueueBook& queue_book)
+           QueueBook& queue_book, LaneIndex& lane_index, DeliveryRules& rules)
       : entry_(entry),
         ledger_(ledger),
         queues_(queues),
@@ -57,7 +60,8 @@ class Enqueuer {
         debouncer_(debouncer),
         revoker_(revoker),
         queue_book_(queue_book),
-        ids_(entry, ledger, repeats, states) {}
+        ids_(entry, ledger, repeats, states),
+        group_room_(entry, lane_index, rules, keys) {}
 
   void Enqueue(const EnqueueView& command, storage::v1::EnqueueOutcome* outcome);
   void Enqueue(const storage::v1::EnqueueCommand& command, storage::v1::EnqueueOutcome* outcome);
@@ -65,14 +69,23 @@ class Enqueuer {
   void EnqueueSeveral(const storage::v1::EnqueueSeveralCommand& command, storage::v1::EnqueueOutcome* outcome);
   // Checks one part of a command that adds all its tasks or none. Adds nothing, but counts the part in `loads`.
   bool Refuses(const storage::v1::EnqueueCommand& part, Loads* loads, storage::v1::EnqueueOutcome* outcome);
+  // Adds such a part, once no part was refused.
+  void AddChecked(const storage::v1::EnqueueCommand& part, storage::v1::EnqueueOutcome* outcome);
+  // What leaves the queue if the command finishes this task.
+  Load LoadOfFinishing(const CachedQueue& queue, const TaskRow& row);
   // Adds the task of a set that finishes, whatever the queue's limits are.
   void AddFollowUp(storage::v1::SetState* set);
 
  private:
+  // Whether RefuseAll has found room in the tasks' groups. Only it sees all that a command frees there.
+  enum class Groups : uint8_t { kUnchecked, kChecked };
+
+  void Add(const EnqueueView& command, Groups groups, storage::v1::EnqueueOutcome* outcome);
   // The queue that knows the ids of these tasks; null if there is none.
   CachedQueue* FindQueueOf(const EnqueueView& command);
   CachedQueue* CreateQueueFor(const EnqueueView& command);
-  void AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t position, storage::v1::EnqueueOutcome* outcome);
+  void AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t position, Groups groups,
+               storage::v1::EnqueueOutcome* outcome);
   // Answers for a task whose id stays with `first`.
   void AddKnownTask(CachedQueue* queue, const EnqueueView& command, uint32_t position, const IdUse& use,
                     const TaskRow& first, storage::v1::EnqueueOutcome* outcome);
@@ -84,7 +97,8 @@ class Enqueuer {
 
   // Refuses all tasks if one must be refused. `queue` is null if it does not exist yet. `load` is what comes to it
   // before them; they are added to that.
-  bool RefuseAll(CachedQueue* queue, const EnqueueView& command, Load* load, storage::v1::EnqueueOutcome* outcome);
+  bool RefuseAll(CachedQueue* queue, const EnqueueView& command, Groups groups, Load* load,
+                 storage::v1::EnqueueOutcome* outcome);
   // Reports that the task at `position` was not added. `queue` can be null unless it is full.
   void AddRefusal(const CachedQueue* queue, const EnqueueView& command, uint32_t position,
                   storage::v1::EnqueueExceptionKind why, storage::v1::EnqueueOutcome* outcome) const;
@@ -92,8 +106,7 @@ class Enqueuer {
   uint64_t BytesOf(const EnqueueView& command, const TaskToAddView& task) const;
   // Whether a task of this size would not even fit into the empty queue.
   bool IsOversized(const CachedQueue& queue, uint64_t bytes) const;
-  // Why the queue does not take this new task, if so: it is paused or full, or has refused the task before, in a copy
-  // of the same command. `load` is what comes to the queue, this task included.
+  // Why the queue does not take this new task, if so: it is paused, it or the task's group is full, or it has refused the task before, in a copy of the same command. `load` is what comes to the queue, this task included.
   std::optional<storage::v1::EnqueueExceptionKind> WhyRefused(CachedQueue* queue, const EnqueueView& command,
                                                               const TaskToAddView& task, const Load& load);
   // Whether this task, which repeats `first`, is refused because its set would finish without it.
@@ -102,6 +115,9 @@ class Enqueuer {
   bool FindSetToJoin(std::string_view name, uint32_t call, storage::v1::SetState* set);
   // Adds a new task of this size, less the one that it replaces.
   void AddLoad(const CachedQueue& queue, const TaskToAddView& task, const IdUse& use, uint64_t bytes, Load* load);
+  // Counts the task in its group, and returns whether it fits there. `first` is the task that has its id.
+  bool AddToGroup(const CachedQueue& queue, const TaskToAddView& task, const IdUse& use, const TaskRow& first,
+                  GroupLoad* load);
   // Whether this is too much for the queue.
   bool IsTooMuch(const CachedQueue& queue, const Load& load) const;
   // Why the first part that can't be added whole is refused, with the position of the task in the whole command.
@@ -120,6 +136,7 @@ class Enqueuer {
   Revoker& revoker_;
   QueueBook& queue_book_;
   IdJudge ids_;
+  GroupRoom group_room_;
   EnqueueView enqueue_;
   std::string key_;
   std::string value_;

@@ -38,6 +38,7 @@ storage::v1::ScheduleProblem ProblemIn(const storage::v1::EnqueueOutcome& outcom
     case storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED:
       return storage::v1::SCHEDULE_PROBLEM_QUEUE_PAUSED;
     case storage::v1::ENQUEUE_EXCEPTION_KIND_FULL:
+    case storage::v1::ENQUEUE_EXCEPTION_KIND_GROUP_FULL:
       return storage::v1::SCHEDULE_PROBLEM_QUEUE_FULL;
     default:
       return storage::v1::SCHEDULE_PROBLEM_UNSPECIFIED;
