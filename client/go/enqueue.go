@@ -203,15 +203,30 @@ func (b *batch) addAll(ctx context.Context, queue string, tasks []Task) ([]Recei
 		b.queues[i] = queue
 		b.put(i, task)
 	}
-	for waiting := b.positions(); len(waiting) > 0; {
-		call := b.call(waiting)
-		waiting = waiting[len(call):]
-		if err := b.send(ctx, call); temporary(err) { // the time is over, so don't begin another call
-			b.fail(waiting, err)
-			break
+	return b.receipts, b.sendAll(ctx, b.send)
+}
+
+// sendAll gives send the tasks of one call at a time, and then again those that it has held.
+func (b *batch) sendAll(ctx context.Context, send func(context.Context, []int) error) error {
+	waiting := b.positions()
+	for pause := pauseMin; len(waiting) > 0; pause = min(pause*3/2, pauseMax) {
+		for len(waiting) > 0 {
+			call := b.call(waiting)
+			waiting = waiting[len(call):]
+			if call = b.withoutHeld(call); len(call) == 0 {
+				continue
+			}
+			if err := send(ctx, call); temporary(err) { // the time is over, so don't begin another call
+				b.fail(waiting, err)
+				return b.result()
+			}
+		}
+		waiting = b.held.take()
+		if len(waiting) > 0 && sleep(ctx, max(jitter(pause), b.held.retryAfter)) != nil {
+			break // they have the errors of their queues or groups
 		}
 	}
-	return b.receipts, b.result()
+	return b.result()
 }
 
 // batch is the state of an EnqueueBatch. The slices have one element per task.
@@ -223,6 +238,7 @@ type batch struct {
 	messages []*filapb.NewTask
 	receipts []Receipt
 	errors   []error
+	held     held
 	several  bool // the tasks have their own queues
 }
 
@@ -230,6 +246,7 @@ func newBatch(client *Client, tasks int) batch {
 	return batch{
 		client: client, queues: make([]string, tasks), madeIDs: make([]string, tasks), messages: make([]*filapb.NewTask, tasks),
 		receipts: make([]Receipt, tasks), errors: make([]error, tasks),
+		held: held{refusals: map[scope]error{}, deadlines: map[scope]time.Time{}},
 	}
 }
 
@@ -292,13 +309,16 @@ func (b *batch) request(positions []int) *filapb.EnqueueBatchRequest {
 	return request
 }
 
-// send adds the tasks at these positions. It repeats those that a node refuses for the moment. It returns an error if the
-// last call failed as a whole.
+// send adds the tasks at these positions. It holds those of full groups, and repeats others that a node refuses for the
+// moment. It returns an error if the last call failed as a whole.
 func (b *batch) send(ctx context.Context, positions []int) error {
 	ctx, cancel := context.WithTimeout(ctx, b.client.conn.timeout)
 	defer cancel()
 	for pause := pauseMin; ; pause = min(pause*3/2, pauseMax) {
 		refused, retryAfter, err := b.try(ctx, b.request(positions), positions)
+		ofFullGroup := func(position int) bool { return isGroupFull(b.errors[position]) }
+		b.holdRefused(positions, slices.DeleteFunc(slices.Clone(refused), func(position int) bool { return !ofFullGroup(position) }), retryAfter)
+		refused = slices.DeleteFunc(refused, ofFullGroup)
 		if len(refused) == 0 || sleep(ctx, max(jitter(pause), retryAfter)) != nil {
 			return err
 		}

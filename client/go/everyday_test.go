@@ -51,7 +51,7 @@ func checkQueues(t *testing.T, client *fila.Client) {
 	wanted := fila.QueueSettings{
 		LeaseDuration: time.Second, MaxAttempts: 3, RetryDelay: 2 * time.Second, RetryDelayMax: 3 * time.Second, DedupWindow: 4 * time.Second,
 		DefaultTTL: time.Hour, TimeLimit: 6 * time.Second, DropExpired: true, OrderedGroups: true, DeadLetterRetention: 7 * time.Second,
-		MaxTasks: 1 << 40, MaxBytes: 1 << 41, MaxLeased: 8, MaxLeasedPerGroup: 9, Rate: fila.Rate{PerSecond: 0.5, Burst: 2},
+		MaxTasks: 1 << 40, MaxTasksPerGroup: 1 << 39, MaxBytes: 1 << 41, MaxLeased: 8, MaxLeasedPerGroup: 9, Rate: fila.Rate{PerSecond: 0.5, Burst: 2},
 		RatePerGroup: fila.Rate{PerSecond: 100}, KeepDone: 2 * time.Hour, KeepDoneBytes: 1 << 33,
 	}
 	if ours, all := reflect.TypeOf(wanted).NumField(), (&filapb.QueueSettings{}).ProtoReflect().Descriptor().Fields().Len(); ours != all {

@@ -33,6 +33,7 @@ type QueueSettings struct {
 	OrderedGroups             bool          // each group runs one task at a time, in order
 	DeadLetterRetention       time.Duration
 	MaxTasks, MaxBytes        int64 // beyond these, new tasks are refused
+	MaxTasksPerGroup          int64 // the same for the tasks of each group
 	// How many tasks workers can have at a time, and how fast they get them: in all, and of each group.
 	MaxLeased, MaxLeasedPerGroup int
 	Rate, RatePerGroup           Rate
@@ -103,7 +104,7 @@ func (c *Client) ConfigureQueue(ctx context.Context, queue string, change func(*
 // checkCounts refuses what would become another number in the API.
 func (s QueueSettings) checkCounts() error {
 	small := []int{s.MaxAttempts, s.MaxLeased, s.MaxLeasedPerGroup, s.Rate.Burst, s.RatePerGroup.Burst}
-	valid := min(s.MaxTasks, s.MaxBytes, s.KeepDoneBytes) >= 0
+	valid := min(s.MaxTasks, s.MaxTasksPerGroup, s.MaxBytes, s.KeepDoneBytes) >= 0
 	for _, count := range small {
 		valid = valid && count >= 0 && int64(count) <= math.MaxUint32
 	}
@@ -123,7 +124,7 @@ func (s QueueSettings) message() *filapb.QueueSettings {
 		RetryDelay: durationpb.New(s.RetryDelay), RetryDelayMax: durationpb.New(s.RetryDelayMax),
 		DedupWindow: durationpb.New(s.DedupWindow), DefaultTtl: durationpb.New(s.DefaultTTL), TimeLimit: durationpb.New(s.TimeLimit),
 		ExpiredTasks: expired, OrderedGroups: &s.OrderedGroups, DeadLetterRetention: durationpb.New(s.DeadLetterRetention),
-		MaxTasks: new(uint64(s.MaxTasks)), MaxBytes: new(uint64(s.MaxBytes)),
+		MaxTasks: new(uint64(s.MaxTasks)), MaxBytes: new(uint64(s.MaxBytes)), MaxTasksPerGroup: new(uint64(s.MaxTasksPerGroup)),
 		MaxLeased: new(uint32(s.MaxLeased)), MaxLeasedPerGroup: new(uint32(s.MaxLeasedPerGroup)),
 		Rate: s.Rate.message(), RatePerGroup: s.RatePerGroup.message(),
 		KeepDone: durationpb.New(s.KeepDone), KeepDoneBytes: new(uint64(s.KeepDoneBytes)),
@@ -137,7 +138,7 @@ func settingsOf(m *filapb.QueueSettings) QueueSettings {
 		DedupWindow: m.GetDedupWindow().AsDuration(), DefaultTTL: m.GetDefaultTtl().AsDuration(), TimeLimit: m.GetTimeLimit().AsDuration(),
 		DropExpired: m.GetExpiredTasks() == filapb.ExpiredTasks_EXPIRED_TASKS_DROP, OrderedGroups: m.GetOrderedGroups(),
 		DeadLetterRetention: m.GetDeadLetterRetention().AsDuration(), MaxTasks: int64(m.GetMaxTasks()), MaxBytes: int64(m.GetMaxBytes()),
-		MaxLeased: int(m.GetMaxLeased()), MaxLeasedPerGroup: int(m.GetMaxLeasedPerGroup()),
+		MaxTasksPerGroup: int64(m.GetMaxTasksPerGroup()), MaxLeased: int(m.GetMaxLeased()), MaxLeasedPerGroup: int(m.GetMaxLeasedPerGroup()),
 		Rate: rateOf(m.GetRate()), RatePerGroup: rateOf(m.GetRatePerGroup()),
 		KeepDone: m.GetKeepDone().AsDuration(), KeepDoneBytes: int64(m.GetKeepDoneBytes()),
 	}

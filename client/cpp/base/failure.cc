@@ -16,6 +16,7 @@ namespace {
 constexpr char kUnknownOutcome[] = "fila/outcome-unknown";
 constexpr char kReason[] = "fila/reason";
 constexpr char kSetNotOpen[] = "fila/set-not-open";
+constexpr char kFullGroup[] = "fila/full-group";
 constexpr char kNobodyAnswers[] = "nobody answers at ";
 constexpr absl::Duration kRetryAfterMax = absl::Seconds(1);
 constexpr absl::Duration kShown = absl::Milliseconds(1);  // precision of times in messages
@@ -24,6 +25,7 @@ struct Details {
   bool from_fila = false;
   std::string reason;
   bool queue_full = false;
+  std::optional<std::string> full_group;
   bool wrong_cluster = false;
   bool set_not_open = false;
   bool has_retry = false;
@@ -39,6 +41,7 @@ Details Read(const google::rpc::Status& status) {
       details.from_fila = info.domain() == "fila";
       if (details.from_fila) details.reason = info.reason();
       details.queue_full = details.from_fila && info.reason() == "QUEUE_FULL";
+      if (details.queue_full && info.metadata().contains("group")) details.full_group = info.metadata().at("group");
       details.wrong_cluster = details.from_fila && info.reason() == "WRONG_CLUSTER";
       details.set_not_open = details.from_fila && info.reason() == "SET_NOT_OPEN";
     } else if (any.UnpackTo(&retry)) {
@@ -54,6 +57,8 @@ Failure FailureOf(int code, std::string_view message, const Details& details) {
   failure.status = absl::Status(static_cast<absl::StatusCode>(code), absl::string_view(message.data(), message.size()));
   if (!details.reason.empty()) failure.status.SetPayload(kReason, absl::Cord(details.reason));
   if (details.set_not_open) failure.status.SetPayload(kSetNotOpen, absl::Cord("1"));
+  if (details.full_group) failure.status.SetPayload(kFullGroup, absl::Cord(*details.full_group));
+  failure.group_full = details.full_group.has_value();
   failure.retry_after = details.retry_after;
   failure.queue_full = details.queue_full;
   failure.wrong_cluster = details.wrong_cluster;
@@ -136,6 +141,11 @@ absl::Status WithReason(absl::Status status, const char* reason) {
 }
 
 bool IsSetNotOpen(const absl::Status& status) { return status.GetPayload(kSetNotOpen).has_value(); }
+
+std::optional<std::string> FullGroupOf(const absl::Status& status) {
+  const auto group = status.GetPayload(kFullGroup);
+  return group.has_value() ? std::optional(std::string(*group)) : std::nullopt;
+}
 
 bool IsTemporary(const absl::Status& failure) {
   return absl::IsUnavailable(failure) || absl::IsDeadlineExceeded(failure) || absl::IsResourceExhausted(failure) ||

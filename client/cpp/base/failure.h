@@ -5,6 +5,7 @@
 
 #include <grpcpp/support/status.h>
 
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -21,6 +22,7 @@ struct Failure {
   bool verdict = false;  // proves that earlier attempts did nothing either: after a success, this error is impossible
   bool connection = false;  // the node did not answer
   bool queue_full = false;  // so other queues may have room
+  bool group_full = false;  // only that part of the queue is, so other groups may have room too
   absl::Duration retry_after = absl::ZeroDuration();
   bool wrong_cluster = false;  // the node belongs to another cluster
 };
@@ -32,6 +34,9 @@ Failure Classify(const google::rpc::Status& status);
 absl::Status WithReason(absl::Status status, const char* reason);
 // Whether a task was refused because its set is missing or finished. Errors that can pass have the same status code.
 bool IsSetNotOpen(const absl::Status& status);
+
+// If a task was refused because its group is full: that group. Empty if the node does not know its name.
+std::optional<std::string> FullGroupOf(const absl::Status& status);
 
 // Whether a later call may succeed. The client has already retried this one until its deadline.
 bool IsTemporary(const absl::Status& failure);

@@ -29,6 +29,8 @@ struct CallPlan {
   Effect effect = Effect::kWrite;
   Load load = Load::kCall;
   std::function<bool()> held = nullptr;  // asked before each attempt, which waits while it returns true
+  // Asked whenever a full group has refused the call. If it returns false, the call ends with that error.
+  std::function<bool()> waits_for_group = nullptr;
 };
 
 // Don't start an attempt with less time than this: a node refuses calls that it could not answer in time.
@@ -172,6 +174,7 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
       failure.status = absl::UnavailableError(WhyUnreached(node_->address(), status.error_message()));
     }
     if (failure.connection || failure.wrong_cluster || node_->outdated()) core_.cluster.ReportBroken(node_);
+    if (failure.group_full && plan_.waits_for_group != nullptr && !plan_.waits_for_group()) failure.retry = false;
     const absl::Duration pause = std::max(failure.retry_after, backoff_.Next());
     const bool time_left = Later(std::chrono::steady_clock::now(), pause + kAttemptTimeMin) < deadline_;
     if (!failure.retry || !time_left || core_.stopping || cancelled()) {

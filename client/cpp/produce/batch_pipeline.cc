@@ -59,12 +59,18 @@ void BatchPipeline::Pump(Lock& lock) {
 
 void BatchPipeline::Start(Batch batch) {
   const int tasks = batch.request.tasks_size();
+  // A batch that waits for a full group gives up its place. It says nothing about the cluster's load, and other groups need that place.
+  const auto has_place = std::make_shared<bool>(true);
+  const auto leave_place = [this, has_place] {
+    if (std::exchange(*has_place, false)) OnAnswer(/*ok=*/false);
+    return true;
+  };
   UnaryCall<v1::EnqueueBatchRequest, v1::EnqueueBatchResponse>::Run(
-      core_, {.timeout = absl::FromChrono(batch.deadline - steady_clock::now())}, StartEnqueueBatch,
-      std::move(batch.request),
-      [this, tasks, done = std::move(batch.done)](absl::StatusOr<v1::EnqueueBatchResponse> response,
-                                                  CallNotes notes) mutable {
-        OnAnswer(response.ok());
+      core_, {.timeout = absl::FromChrono(batch.deadline - steady_clock::now()), .waits_for_group = leave_place},
+      StartEnqueueBatch, std::move(batch.request),
+      [this, tasks, has_place, done = std::move(batch.done)](absl::StatusOr<v1::EnqueueBatchResponse> response,
+                                                             CallNotes notes) mutable {
+        if (*has_place) OnAnswer(response.ok());
         if (!response.ok()) return std::move(done)(response.status());
         if (response->results_size() != tasks) {
           return std::move(done)(WithOutcome(absl::InternalError("the node did not send a result for each task"),
@@ -72,8 +78,8 @@ void BatchPipeline::Start(Batch batch) {
         }
         std::move(done)(ReadBatch(*std::move(response), notes));
       },
-      [this, again = false](v1::EnqueueBatchRequest&) mutable {
-        if (std::exchange(again, true)) OnRetry();
+      [this, has_place, again = false](v1::EnqueueBatchRequest&) mutable {
+        if (std::exchange(again, true) && *has_place) OnRetry();
       });
 }
 

@@ -1,6 +1,7 @@
 #include "client/cpp/produce/enqueue_backlog.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace fila::client {
@@ -30,7 +31,27 @@ EnqueueBacklog::Lane& EnqueueBacklog::FindLane(std::string_view queue) {
   return *lane->second;
 }
 
+void EnqueueBacklog::Park(Lane& lane) {
+  for (; !lane.parked.empty() && !lane.waiting.empty(); lane.waiting.pop_front()) {
+    const v1::NewTask& task = lane.waiting.front().task;
+    const auto parked = lane.parked.find(task.group());
+    if (parked == lane.parked.end() || lane.keys.contains(task.replace_key())) return;
+    if (!task.replace_key().empty()) {
+      const std::string& owner = lane.parked_keys.try_emplace(task.replace_key(), task.group()).first->second;
+      if (owner != task.group()) return;
+    }
+    lane.waiting.front().call.refusal = parked->second.refusal;
+    parked->second.tasks.push_back(std::move(lane.waiting.front()));
+  }
+}
+
 void EnqueueBacklog::List(Lane& lane) {
+  Park(lane);
+  // Returning or parking tasks can change which one is first.
+  if (lane.listed && !lane.CanSend()) {
+    std::erase(ready_, &lane);
+    lane.listed = false;
+  }
   if (lane.listed || !lane.CanSend()) return;
   lane.listed = true;
   ready_.push_back(&lane);
@@ -61,7 +82,7 @@ const v1::EnqueueStreamRequest* EnqueueBacklog::Compose(size_t tasks_max) {
 }
 
 bool EnqueueBacklog::Fill(Lane& lane, size_t tasks_max, size_t* bytes, Message& message) {
-  for (; lane.CanSend(); lane.waiting.pop_front()) {
+  for (; lane.CanSend(); Park(lane)) {
     Waiting& next = lane.waiting.front();
     *bytes += next.call.bytes + lane.queue.size();
     if (message.tasks.size() == tasks_max || (*bytes > kMessageBytesMax && !message.tasks.empty())) return false;
@@ -69,6 +90,7 @@ bool EnqueueBacklog::Fill(Lane& lane, size_t tasks_max, size_t* bytes, Message& 
     *message.request.add_tasks() = std::move(next.task);
     message.tasks.push_back({.call = std::move(next.call), .lane = &lane});
     ++lane.sent;
+    lane.waiting.pop_front();
   }
   return true;
 }
@@ -92,6 +114,26 @@ const std::string* EnqueueBacklog::Hold(const Sent& sent) {
 void EnqueueBacklog::Release(const std::string& queue) {
   Lane& lane = FindLane(queue);
   lane.held = false;
+  List(lane);
+}
+
+std::optional<std::string> EnqueueBacklog::HoldGroup(const v1::EnqueueStreamResult& result,
+                                                     const absl::Status& refusal) {
+  Message& message = *in_flight_[result.sequence() - in_flight_.front()->request.sequence()];
+  Lane& lane = *message.tasks[result.position()].lane;
+  const std::string& group = message.request.tasks(static_cast<int>(result.position())).group();
+  if (!lane.parked.try_emplace(group, Parked{.tasks = {}, .refusal = refusal}).second) return std::nullopt;
+  List(lane);
+  return group;
+}
+
+void EnqueueBacklog::ReleaseGroup(const std::string& queue, const std::string& group) {
+  Lane& lane = FindLane(queue);
+  std::deque<Waiting>& parked = lane.parked[group].tasks;
+  lane.waiting.insert(lane.waiting.begin(), std::make_move_iterator(parked.begin()),
+                      std::make_move_iterator(parked.end()));
+  lane.parked.erase(group);
+  std::erase_if(lane.parked_keys, [&group](const auto& key) { return key.second == group; });
   List(lane);
 }
 
@@ -154,11 +196,16 @@ void EnqueueBacklog::Return(Message& message) {
     v1::NewTask& task = *message.request.mutable_tasks(static_cast<int>(i));
     if (!lane.keys.empty()) lane.keys.erase(task.replace_key());
     task.clear_queue();
-    if (!sent.finished) lane.waiting.push_front({.task = std::move(task), .call = std::move(sent.call)});
+    if (!sent.finished) {
+      const auto parked = lane.parked.find(task.group());
+      const bool parks = parked != lane.parked.end();
+      if (parks && !task.replace_key().empty()) lane.parked_keys.try_emplace(task.replace_key(), task.group());
+      (parks ? parked->second.tasks : lane.waiting).push_front({.task = std::move(task), .call = std::move(sent.call)});
+    }
     --lane.sent;
     if (i > 0 && message.tasks[i - 1].lane == &lane) continue;
     List(lane);
-    const bool idle = lane.sent == 0 && lane.waiting.empty() && !lane.held;
+    const bool idle = lane.sent == 0 && lane.waiting.empty() && !lane.held && lane.parked.empty();
     if (idle && lanes_.size() > kIdleLanesMax) lanes_.erase(lanes_.find(lane.queue));
   }
 }
@@ -173,23 +220,29 @@ SteadyTime EnqueueBacklog::EndOverdue(SteadyTime now, const absl::Status& unconf
     }
   }
   for (const auto& [queue, lane] : lanes_) {
-    std::deque<Waiting> kept;
-    for (Waiting& waiting : lane->waiting) {
-      if (waiting.call.deadline > now) {
-        next = std::min(next, waiting.call.deadline);
-        kept.push_back(std::move(waiting));
-      } else {
-        const absl::Status& refusal = waiting.call.refusal;
-        Complete(waiting.call, waiting.call.maybe_done ? unconfirmed : refusal.ok() ? not_taken : refusal);
-      }
+    next = std::min(next, EndOverdueIn(lane->waiting, now, unconfirmed, not_taken));
+    for (auto& [group, parked] : lane->parked) {
+      next = std::min(next, EndOverdueIn(parked.tasks, now, unconfirmed, not_taken));
     }
-    lane->waiting.swap(kept);
     List(*lane);
   }
-  std::erase_if(ready_, [](Lane* lane) {
-    lane->listed = lane->CanSend();
-    return !lane->listed;
-  });
+  return next;
+}
+
+SteadyTime EnqueueBacklog::EndOverdueIn(std::deque<Waiting>& tasks, SteadyTime now, const absl::Status& unconfirmed,
+                                        const absl::Status& not_taken) {
+  SteadyTime next = SteadyTime::max();
+  std::deque<Waiting> kept;
+  for (Waiting& waiting : tasks) {
+    if (waiting.call.deadline > now) {
+      next = std::min(next, waiting.call.deadline);
+      kept.push_back(std::move(waiting));
+    } else {
+      const absl::Status& refusal = waiting.call.refusal;
+      Complete(waiting.call, waiting.call.maybe_done ? unconfirmed : refusal.ok() ? not_taken : refusal);
+    }
+  }
+  tasks.swap(kept);
   return next;
 }
 

@@ -4,6 +4,8 @@
 // Invariants:
 // - A task is in a lane, in a message, or done.
 // - Each callback is handed out exactly once.
+// - The tasks of a full group are parked beside their lane, in their order. They keep their replace keys from other
+//   groups, whose task with such a key holds up the lane.
 // - The messages in flight have consecutive sequence numbers.
 // - At most one task per queue and replace_key is in flight; the next one holds up its lane. Otherwise a node could
 //   refuse the older task and take the newer one, which the retry would then replace.
@@ -16,6 +18,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -70,6 +73,9 @@ class EnqueueBacklog {
   // Keeps the tasks of this one's queue back until Release. Returns its name, or null if they are kept back already.
   const std::string* Hold(const Sent& sent);
   void Release(const std::string& queue);
+  // The same for the group of the task that a result belongs to. Returns the group, unless it is kept back already.
+  std::optional<std::string> HoldGroup(const v1::EnqueueStreamResult& result, const absl::Status& refusal);
+  void ReleaseGroup(const std::string& queue, const std::string& group);
 
   // Records that a node has confirmed all messages up to `through_sequence`: it has their tasks, except those that it
   // refused.
@@ -91,6 +97,10 @@ class EnqueueBacklog {
     v1::NewTask task;
     Call call;
   };
+  struct Parked {
+    std::deque<Waiting> tasks;
+    absl::Status refusal;  // also for those that were never sent
+  };
   struct Message {
     v1::EnqueueStreamRequest request;
     std::vector<Sent> tasks;
@@ -98,9 +108,14 @@ class EnqueueBacklog {
 
   // Moves the lane's first tasks into the message. Returns false if that is full.
   static bool Fill(Lane& lane, size_t tasks_max, size_t* bytes, Message& message);
+  // Parks the first tasks of the lane, as long as their groups are full.
+  static void Park(Lane& lane);
   Lane& FindLane(std::string_view queue);
   void List(Lane& lane);
   void Return(Message& message);
+  // Returns the next deadline of the tasks that stay.
+  SteadyTime EndOverdueIn(std::deque<Waiting>& tasks, SteadyTime now, const absl::Status& unconfirmed,
+                          const absl::Status& not_taken);
   void Complete(Call& call, absl::StatusOr<Enqueued> result);
 
   size_t calls_ = 0;
@@ -118,12 +133,18 @@ class EnqueueBacklog {
 struct EnqueueBacklog::Lane {
   std::string queue;
   std::deque<Waiting> waiting;
-  size_t sent = 0;             // its tasks in messages
-  bool listed = false;         // in ready_
-  bool held = false;           // its tasks have to wait
-  std::set<std::string> keys;  // the replace keys of its tasks in flight
+  size_t sent = 0;                                 // its tasks in messages
+  bool listed = false;                             // in ready_
+  bool held = false;                               // its tasks have to wait
+  std::set<std::string> keys;                      // the replace keys of its tasks in flight
+  std::map<std::string, Parked> parked;            // by group; each that is kept back has an entry
+  std::map<std::string, std::string> parked_keys;  // the group of the parked tasks with each replace key
 
-  bool CanSend() const { return !held && !waiting.empty() && !keys.contains(waiting.front().task.replace_key()); }
+  bool CanSend() const {
+    if (held || waiting.empty()) return false;
+    const std::string& key = waiting.front().task.replace_key();
+    return !keys.contains(key) && !parked_keys.contains(key);
+  }
 };
 
 }  // namespace fila::client

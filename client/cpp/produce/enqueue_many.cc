@@ -3,7 +3,10 @@
 #include <condition_variable>
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <mutex>
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -18,9 +21,12 @@ ManyEnqueued EnqueueAll(EnqueuePipeline& pipeline, std::string_view queue, std::
   size_t left = tasks.size();
   // After one task has timed out, we send no more. Otherwise a long list would wait out one timeout after another.
   absl::Status gave_up;
+  std::map<std::string, absl::Status> full_groups;  // we give up on only these
   const auto finish = [&](size_t index, absl::StatusOr<Enqueued> result) {
     const std::lock_guard lock(mutex);
-    if (gave_up.ok() && IsTemporary(result.status())) {
+    if (const std::optional<std::string> group = FullGroupOf(result.status())) {
+      full_groups.try_emplace(*group, result.status());
+    } else if (gave_up.ok() && IsTemporary(result.status())) {
       gave_up = absl::Status(result.status().code(),
                              absl::StrCat("not sent, because an earlier task failed: ", result.status().message()));
     }
@@ -29,7 +35,8 @@ ManyEnqueued EnqueueAll(EnqueuePipeline& pipeline, std::string_view queue, std::
   };
   for (size_t i = 0; i < tasks.size(); ++i) {
     std::unique_lock lock(mutex);
-    absl::Status status = gave_up;
+    const auto full = tasks[i].group().empty() ? full_groups.end() : full_groups.find(tasks[i].group());
+    absl::Status status = full == full_groups.end() ? gave_up : full->second;
     lock.unlock();
     if (status.ok()) {
       status =

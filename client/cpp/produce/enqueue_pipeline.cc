@@ -220,8 +220,7 @@ void EnqueuePipeline::ReadResult(v1::EnqueueStreamResult& result, uint64_t lampo
         DrainStream();
       }
     }
-    const std::string* const full = failure.retry && failure.queue_full ? backlog_.Hold(*sent) : nullptr;
-    if (full != nullptr) ReleaseLater(*full, failure.retry_after);
+    if (failure.retry && failure.queue_full) HoldFull(*sent, result, failure);
     return FailTask(*sent, failure);
   }
   backoff_.Reset();
@@ -240,24 +239,35 @@ void EnqueuePipeline::FailTask(EnqueueBacklog::Sent& sent, const Failure& failur
   if (!failure.queue_full) Pause(failure.retry_after);
 }
 
-void EnqueuePipeline::ReleaseLater(const std::string& queue, absl::Duration at_least) {
-  core_.loop.After(std::max(at_least, kFullQueuePause), [this, queue] {
-    if (core_.options.on_wait == nullptr && !core_.stopping) LogFullQueue(queue);
+void EnqueuePipeline::HoldFull(const EnqueueBacklog::Sent& sent, const v1::EnqueueStreamResult& result,
+                               const Failure& failure) {
+  if (!failure.group_full) {
+    if (const std::string* queue = backlog_.Hold(sent)) ReleaseLater(*queue, std::nullopt, failure.retry_after);
+  } else if (std::optional<std::string> group = backlog_.HoldGroup(result, failure.status)) {
+    ReleaseLater(sent.lane->queue, std::move(group), failure.retry_after);
+  }
+}
+
+void EnqueuePipeline::ReleaseLater(const std::string& queue, std::optional<std::string> group,
+                                   absl::Duration at_least) {
+  core_.loop.After(std::max(at_least, kFullQueuePause), [this, queue, group = std::move(group)] {
+    if (core_.options.on_wait == nullptr && !core_.stopping) LogFullQueue(queue, group);
     Lock lock(mutex_);
-    backlog_.Release(queue);
+    group.has_value() ? backlog_.ReleaseGroup(queue, *group) : backlog_.Release(queue);
     Pump(lock);
   });
 }
 
 // A queue that is full for a moment is only backpressure.
-void EnqueuePipeline::LogFullQueue(const std::string& queue) {
+void EnqueuePipeline::LogFullQueue(const std::string& queue, const std::optional<std::string>& group) {
   const SteadyTime now = steady_clock::now();
   if (now > Later(std::exchange(last_full_, now), kFullQueueGap)) {
     next_full_line_ = std::max(next_full_line_, Later(now, kFullQueueSilence));
   }
   if (now < next_full_line_) return;
   next_full_line_ = Later(now, kFullQueueLinePause);
-  WriteLog(core_.options.log, absl::StrCat("waiting for room in queue ", queue.empty() ? "default" : queue));
+  const std::string part = group.has_value() ? absl::StrCat("group ", *group, " of ") : "";
+  WriteLog(core_.options.log, absl::StrCat("waiting for room in ", part, "queue ", queue.empty() ? "default" : queue));
 }
 
 void EnqueuePipeline::DropConfirmed() {

@@ -71,8 +71,11 @@ class EnqueuePipeline final : public Stream {
   // Runs the callbacks of finished calls. Unlocks meanwhile.
   void Dispatch(Lock& lock);
   void Pause(absl::Duration at_least);
-  void ReleaseLater(const std::string& queue, absl::Duration at_least);
-  void LogFullQueue(const std::string& queue);
+  // Keeps back the tasks of the full queue or group that has refused this one.
+  void HoldFull(const EnqueueBacklog::Sent& sent, const v1::EnqueueStreamResult& result, const Failure& failure);
+  // Without a group, the whole queue is meant.
+  void ReleaseLater(const std::string& queue, std::optional<std::string> group, absl::Duration at_least);
+  void LogFullQueue(const std::string& queue, const std::optional<std::string>& group);
   void WatchDeadline(SteadyTime deadline);
   void ExpireOverdue();
 

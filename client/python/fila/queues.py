@@ -37,6 +37,7 @@ class QueueSettings:
     rate_per_group: Optional[Rate] = None  # of each group's deliveries; None: no limit
     keep_done: float = 0.0  # how long the history keeps an ended task; 0: there is no history
     keep_done_bytes: int = 0  # the size of the history; 0: 1 GiB
+    max_tasks_per_group: int = 0  # beyond this many of one group, its new tasks are refused
 
 
 @dataclass(frozen=True)

@@ -13,7 +13,7 @@ from datetime import timedelta
 sys.path.append(f"{sys.path[0]}/../../../tests")
 
 import logic_test
-from harness import PATIENCE_SECONDS, main
+from harness import PATIENCE_SECONDS, main, wait_until
 from harness.cluster import Cluster
 
 import fila.aio
@@ -114,6 +114,21 @@ class Customers(unittest.IsolatedAsyncioTestCase):
             may = await client.open_set("may", "next", parent="year", count_redriven=True)
         self.assertEqual((may.parent, may.count_redriven, self.client.close_set("year").pending), ("year", True, 1))
         self.assertEqual(self.client.open_set("may", "next", parent="year", count_redriven=True), may)
+
+    def test_a_full_group_holds_up_no_other_and_keeps_its_order(self) -> None:
+        self.assertEqual(self.client.configure_queue("full", max_tasks_per_group=2).max_tasks_per_group, 2)
+        tasks = [fila.NewTask("", id=str(number), group=group) for number, group in enumerate(["ana"] * 2500 + ["bob"])]
+        with fila.Client(self.servers, timeout=2 * PATIENCE_SECONDS) as client, \
+                concurrent.futures.ThreadPoolExecutor() as pool:
+            added = pool.submit(client.enqueue_many, "full", tasks)
+            try:
+                wait_until("the other group's task is added", lambda: self.client.get_queue("full").ready == 3)
+            finally:
+                self.client.configure_queue("full", max_tasks_per_group=0)
+            self.assertEqual(len(added.result()), len(tasks))
+        listed = self.client.call(admin_pb2.ListTasksRequest(queue="full", filter={"group": "ana"}, page_size=1000))
+        ids = [int(one.task.task_id) for one in listed.tasks]
+        self.assertEqual(ids, sorted(ids))
 
 
 class CustomersWithoutNodes(unittest.IsolatedAsyncioTestCase):

@@ -29,6 +29,8 @@ export interface QueueSettings {
   orderedGroups: boolean;
   deadLetterRetention: number;
   maxTasks: number | bigint;
+  /** Beyond this many of one group, its new tasks are refused. */
+  maxTasksPerGroup: number | bigint;
   maxBytes: number | bigint;
   /** How many tasks all workers together can have. */
   maxLeased: number;
@@ -66,7 +68,7 @@ const RATE: Kind = {
 const KINDS: Record<keyof QueueSettings, Kind> = {
   maxAttempts: COUNT, leaseDuration: TIME, retryDelay: TIME, retryDelayMax: TIME, dedupWindow: TIME, defaultTtl: TIME,
   deadLetterRetention: TIME, maxTasks: COUNT, maxBytes: COUNT, maxLeased: COUNT, maxLeasedPerGroup: COUNT, rate: RATE,
-  ratePerGroup: RATE, timeLimit: TIME, keepDone: TIME, keepDoneBytes: COUNT,
+  ratePerGroup: RATE, timeLimit: TIME, keepDone: TIME, keepDoneBytes: COUNT, maxTasksPerGroup: COUNT,
   orderedGroups: {write: flagOf, read: Boolean},
   dropExpired: {
     write: (name, value) => flagOf(name, value) ? "EXPIRED_TASKS_DROP" : "EXPIRED_TASKS_DEAD",

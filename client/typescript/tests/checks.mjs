@@ -481,3 +481,15 @@ export async function aServerThatIsNoNodeGivesAClearError() {
   await once(server.close(), "close");
   await assert.rejects(new Client({servers, timeout: 300}).queue(name).enqueue(1), {code: "UNAVAILABLE", maybeDone: false, message: /HTTP ports/});
 }
+
+export async function aFullGroupHoldsUpNoOther() {
+  assert.equal((await queue.configure({maxTasksPerGroup: 2})).maxTasksPerGroup, 2);
+  const groups = [...Array(2500).fill("ana"), "bob"];
+  let hasEnded = false;
+  const all = client.enqueueMany(groups.map((group, at) => queue.task(at, {group, id: String(at)}))).finally(() => hasEnded = true);
+  await until(async () => (await client.call("GET", `queues/${name}`)).ready === "3");
+  for (let number = 0; number < 20; number++) await queue.enqueue(number, {group: `other-${number}`});
+  assert.ok(!hasEnded);
+  await queue.configure({maxTasksPerGroup: 0});
+  assert.equal((await all).length, groups.length);
+}

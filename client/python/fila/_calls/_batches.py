@@ -10,6 +10,7 @@ from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple, Un
 from fila._base import _arguments, _clock
 from fila._base._ids import FIRST_REQUEST, new_id
 from fila._base._steps import Pause, Steps
+from fila._calls._held_tasks import HeldTasks, Item, is_group_full, scope_of
 from fila.errors import BatchFailed, Error, Invalid, batch_stopped, failure_of
 from fila.hooks import Edit
 from fila.tasks import Receipt, new_task, receipt_of
@@ -19,8 +20,7 @@ BATCH_TASKS = 1000
 BYTES_LEAST, BYTES_FIRST, BYTES_MOST = 32 << 10, 128 << 10, 3 << 20
 BATCH_SECONDS = 4.0  # at most, for sending one
 PAUSE_SECONDS = 0.01
-
-Item = Tuple[int, queue_pb2.NewTask]  # with its position
+HELD_BYTES_MOST = 64 << 20  # beyond this, an iterator is not read further until full groups have taken their tasks
 
 
 class BatchSize:
@@ -36,7 +36,7 @@ class BatchSize:
 
 
 class Batches:
-    """One call of enqueue_many."""
+    """One call of enqueue_many. Once a full group has refused a task, its tasks wait for all others."""
 
     def __init__(self, call: Callable[[Any], Steps[Any]], queue: str, size: BatchSize, timeout: float,
                  set: str) -> None:
@@ -49,6 +49,8 @@ class Batches:
         self._errors: Dict[int, Error] = {}
         self._new_ids: Set[str] = builtins.set()
         self._request_id = new_id()
+        self._held = HeldTasks(timeout)
+        self._held_pause = PAUSE_SECONDS
         self._began = False  # to send
         self._all_read = False
 
@@ -62,6 +64,8 @@ class Batches:
             for batch in self._cut(iter(list(items)) if isinstance(tasks, Sized) else items):
                 self._began = True
                 yield from self._send(batch)
+                if self._held.bytes > HELD_BYTES_MOST and not self._all_read:
+                    yield from self._send_held()
             yield from self._send_held()
         except Exception as error:
             if self._began:
@@ -78,8 +82,14 @@ class Batches:
         return _renumbered(position, error)
 
     def _send_held(self) -> Steps[None]:
-        """For a subclass whose _send leaves tasks for later."""
-        yield from ()
+        while self._held:
+            yield Pause(self._held_pause)
+            for batch in self._cut(iter(self._held.take())):
+                yield from self._send(batch)
+
+    def _waits_for_others(self, refusal: Error) -> bool:
+        """Whether a task that is refused for the moment is held, instead of being sent again at once."""
+        return is_group_full(refusal)
 
     def _read(self, tasks: Any, edit: Edit) -> Iterator[Item]:
         for position, task in enumerate(tasks):
@@ -129,34 +139,47 @@ class Batches:
             yield batch
 
     def _send(self, batch: List[Item]) -> Steps[None]:
+        if self._held:
+            batch = [item for item in batch if not self._held.holds_up(self._queue_at(item[0]), item)]
+        yield from self._send_free(batch)
+
+    def _request(self, batch: List[Item]) -> queue_pb2.EnqueueBatchRequest:
+        return queue_pb2.EnqueueBatchRequest(queue=self.queue, tasks=[task for _, task in batch])
+
+    def _send_free(self, batch: List[Item]) -> Steps[None]:
         """Sends again the tasks that are refused for the moment."""
         deadline, pause = _clock.now() + self._timeout, PAUSE_SECONDS
         while batch:
-            request = queue_pb2.EnqueueBatchRequest(queue=self.queue, tasks=[task for _, task in batch])
             try:
-                batch, pause = yield from self._try(request, batch, pause, lambda _: deadline)
+                batch, pause = yield from self._try(batch, pause, deadline)
             except Error as error:
                 return (yield from self._refused(batch, error))
             if batch:
                 yield Pause(pause)
 
-    def _try(self, request: queue_pb2.EnqueueBatchRequest, batch: List[Item], pause: float,
-             deadline_of: Callable[[int], float]) -> Steps[Tuple[List[Item], float]]:
-        """Returns the tasks to send again, and the pause before that. `deadline_of` gets a refused task's position."""
+    def _try(self, batch: List[Item], pause: float, deadline: float) -> Steps[Tuple[List[Item], float]]:
+        """Returns the tasks to send again, and the pause before that."""
+        request = self._request(batch)
         began = _clock.now()
         response = yield from self._call(request)
         self._size.sent(request.ByteSize(), _clock.now() - began)
         again: List[Item] = []
         for (position, task), result in zip(batch, response.results):
+            queue = self._queue_at(position)
             if result.HasField("receipt"):
-                self._receipts[position] = receipt_of(self._queue_at(position), result.receipt, self._new_ids)
+                self._receipts[position] = receipt_of(queue, result.receipt, self._new_ids)
+                self._held.note_added(queue, task)
                 continue
             failure = failure_of(result.error)
             pause = max(pause, failure.error.retry_after or 0.0)
-            if failure.retry and _clock.now() + pause < deadline_of(position):
+            if failure.retry and self._waits_for_others(failure.error):
+                self._held_pause = max(self._held_pause, pause)
+                if self._held.hold(scope_of(queue, task, failure.error), (position, task), pause):
+                    continue
+            elif failure.retry and _clock.now() + pause < deadline:
                 again.append((position, task))
-            else:
-                self._errors[position] = self._refusal_at(position, failure.error)
+                continue
+            self._errors[position] = self._refusal_at(position, failure.error)
         return again, pause
 
     def _refused(self, batch: List[Item], error: Error) -> Steps[None]:

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Callable, Dict, List, Sequence, Tuple, Union, cast
 
-from fila._base import _arguments, _clock
-from fila._base._steps import Pause, Steps
+from fila._base import _arguments
+from fila._base._steps import Steps
 from fila._calls import _enqueue_hooks
-from fila._calls._batches import BATCH_TASKS, PAUSE_SECONDS, Batches, BatchSize, Item
+from fila._calls._batches import BATCH_TASKS, Batches, BatchSize
+from fila._calls._held_tasks import Item
 from fila.errors import Error, Invalid
 from fila.hooks import Edit, Enqueue, Hook
 from fila.tasks import Receipt, receipt_of
@@ -36,9 +37,6 @@ class Across(Batches):
                  set: str) -> None:
         super().__init__(call, "", size, timeout, set)
         self._queues, self._tasks = _split(pairs, super()._encode)
-        self._held: Dict[str, List[Item]] = {}
-        self._deadlines: Dict[str, float] = {}  # of the queues that have taken nothing since they refused a task
-        self._pause = PAUSE_SECONDS
 
     def run(self, hooks: Sequence[Hook], atomic: bool) -> Steps[List[Receipt]]:
         """Each queue's tasks pass the hooks as one call of their own."""
@@ -87,37 +85,17 @@ class Across(Batches):
                 task.queue = queue
         return request
 
-    def _send(self, batch: List[Item]) -> Steps[None]:
+    def _waits_for_others(self, refusal: Error) -> bool:
+        return True
+
+    def _send_free(self, batch: List[Item]) -> Steps[None]:
         parts: Dict[str, List[Item]] = {}
         for item in batch:
-            queue = self._queues[item[0]]
-            if queue in self._held:
-                self._held[queue].append(item)
-            else:
-                parts.setdefault(queue, []).append(item)
-        if parts:  # queue by queue, which costs a node the least
-            yield from self._send_part([item for part in parts.values() for item in part])
+            parts.setdefault(self._queues[item[0]], []).append(item)
+        # Queue by queue, which costs a node the least.
+        yield from super()._send_free([item for part in parts.values() for item in part])
 
-    def _send_part(self, part: List[Item]) -> Steps[None]:
-        request = self._request(part)
-        try:
-            again, self._pause = yield from self._try(request, part, self._pause, self._deadline_of)
-        except Error as error:
-            if error.code == "PERMISSION_DENIED":  # for the only queue of this part
-                return self._errors.update((position, error) for position, _ in part)
-            return (yield from self._refused(part, error))
-        for position, _ in part:
-            if self._receipts[position]:
-                self._deadlines.pop(self._queues[position], None)
-        for item in again:
-            self._held.setdefault(self._queues[item[0]], []).append(item)
-
-    def _deadline_of(self, position: int) -> float:
-        return self._deadlines.setdefault(self._queues[position], _clock.now() + self._timeout)
-
-    def _send_held(self) -> Steps[None]:
-        while self._held:
-            yield Pause(self._pause)
-            held, self._held = self._held, {}
-            for batch in self._cut(item for items in held.values() for item in items):
-                yield from self._send(batch)
+    def _refused(self, batch: List[Item], error: Error) -> Steps[None]:
+        if error.code == "PERMISSION_DENIED":  # for the only queue of this batch
+            return self._errors.update((position, error) for position, _ in batch)
+        return (yield from super()._refused(batch, error))

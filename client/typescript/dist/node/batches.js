@@ -3,7 +3,7 @@
 // So they keep their order, and a full queue holds up no other. Each caller has its own deadline and its own errors.
 //
 // A queue's line is sent in rounds. Tasks that are refused for now come first in the next round, but the tasks behind
-// them are sent too, because those may fit.
+// them are sent too, because those may fit. A full group sits out the rounds for a while, so it holds up no other.
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.isReceipt = exports.Batches = void 0;
 const calls_js_1 = require("./calls.js");
@@ -64,16 +64,20 @@ class Batches {
     }
     /** A list can have any length, so each part gets the timeout, and other callers get their turn in between. */
     async addInParts(queue, entries) {
-        for (let first = 0; first < entries.length;) {
-            const part = entries.slice(first, first += batchSize((at) => entries[first + at]));
-            await this.lineOf(queue).add(part);
-            const failure = part.map((each) => each.outcome).find((each) => each.temporary);
-            if (!failure)
-                continue;
-            const outcome = new errors_js_1.FilaError(`not sent, after an earlier batch had failed: ${failure.message}`, failure.code, { ...failure, maybeDone: false });
-            while (first < entries.length)
-                entries[first++].outcome = outcome;
+        const aside = [];
+        while (entries.length) {
+            const part = entries.splice(0, batchSize((at) => entries[at]));
+            let ended;
+            const stuck = await new Promise((resolve) => {
+                ended = this.lineOf(queue).add(part, resolve).then(() => resolve([]));
+            });
+            if (stuck.length) { // their groups go on by themselves
+                const behind = takeBehind(stuck, entries);
+                aside.push(ended.then(() => this.addInParts(queue, unlessFailed(stuck, behind))));
+            }
+            entries = unlessFailed(stuck.length ? [] : part, entries);
         }
+        await Promise.all(aside);
     }
     lineOf(queue) {
         let line = this.lines.get(queue);
@@ -88,17 +92,18 @@ class Line {
         this.calls = calls;
         this.queue = queue;
         this.waiting = [];
+        this.fullGroups = new Map();
         void this.drain(onEmpty);
     }
-    /** Resolves when each has its outcome, at the timeout at the latest. */
-    add(entries) {
+    /** Resolves when each has its outcome, at the timeout at the latest. `onFullGroups` hears if only tasks of such are left. */
+    add(entries, onFullGroups) {
         return new Promise((resolve) => {
             const cancelDeadline = (0, timers_js_1.deadline)(this.calls.timeout, () => own.forEach((each) => this.expire(each)));
             const end = () => {
                 cancelDeadline();
                 resolve();
             };
-            const caller = { since: (0, timers_js_1.now)(), open: entries.length, end };
+            const caller = { since: (0, timers_js_1.now)(), open: entries.length, end, onFullGroups };
             const own = entries.map((entry) => ({ entry, caller, isUnderWay: false, maybeDone: false }));
             this.waiting.push(...own);
             this.wake?.();
@@ -117,8 +122,9 @@ class Line {
             const round = this.waiting.splice(0), newest = round[round.length - 1], wasTried = Boolean(newest.failure);
             await this.sendRound(round);
             const refused = round.filter((each) => this.isWorthATry(each));
-            // A new task ends the pause, unless the last new one did not fit either.
-            const isFull = !wasTried && !newest.entry.outcome;
+            reportFullGroups(refused);
+            // A new task ends the pause, unless the last new one did not fit into the queue either.
+            const isFull = !wasTried && !newest.entry.outcome && !isGroupFull(newest.failure);
             if (refused.length && (isFull || !this.waiting.length)) {
                 await new Promise((resolve) => {
                     const timer = (0, timers_js_1.after)((0, timers_js_1.jitter)(REFUSED_PAUSE), resolve);
@@ -130,13 +136,31 @@ class Line {
         onEmpty();
     }
     async sendRound(round) {
-        const held = new Set();
-        for (let first = 0; first < round.length;) {
-            const part = round.slice(first, first += batchSize((at) => round[first + at]?.entry));
+        const held = new Set(), free = this.withoutFullGroups(round);
+        for (let first = 0; first < free.length;) {
+            const part = free.slice(first, first += batchSize((at) => free[first + at]?.entry));
             await this.send(held.size ? part.filter((each) => !ordersOf(each).some((order) => held.has(order))) : part);
             for (const order of part.filter((each) => this.isWorthATry(each)).flatMap(ordersOf))
                 held.add(order);
         }
+    }
+    /** Also leaves out the tasks that must not overtake theirs. */
+    withoutFullGroups(round) {
+        for (const [group, { until }] of this.fullGroups)
+            if (until <= (0, timers_js_1.now)())
+                this.fullGroups.delete(group);
+        if (!this.fullGroups.size)
+            return round;
+        const held = new Set();
+        return round.filter((each) => {
+            const full = this.fullGroups.get(each.entry.message.group), orders = sharedOrdersOf(each.entry);
+            if (each.entry.outcome || (!full && !orders.some((order) => held.has(order))))
+                return true;
+            if (full)
+                each.failure = full.refusal;
+            orders.forEach((order) => held.add(order));
+            return false;
+        });
     }
     /** Settles each task, unless its failure is temporary. */
     async send(given) {
@@ -181,7 +205,11 @@ class Line {
         each.maybeDone ||= each.isUnderWay && error.maybeDone;
         each.isUnderWay = false;
         if (error.temporary)
-            this.failure = each.failure = error;
+            each.failure = error;
+        if (isGroupFull(error))
+            this.fullGroups.set(each.entry.message.group, { until: (0, timers_js_1.now)() + REFUSED_PAUSE / 2, refusal: error });
+        else if (error.temporary)
+            this.failure = error;
     }
 }
 const isReceipt = (outcome) => "duplicate" in Object(outcome);
@@ -194,8 +222,45 @@ function settle({ entry, caller, maybeDone, isUnderWay }, outcome) {
         caller.end();
 }
 /** A later request must not overtake a refused task with one that shares any of these. */
-function ordersOf({ caller, entry: { message: { group, replace_key: key } } }) {
-    return [caller, group && `group ${group}`, key && `key ${key}`].filter(Boolean);
+function ordersOf({ caller, entry, failure }) {
+    return isGroupFull(failure) ? sharedOrdersOf(entry) : [caller, ...sharedOrdersOf(entry)];
+}
+/** Those that hold between callers too. */
+function sharedOrdersOf({ message: { group, replace_key: key } }) {
+    return [group && `group ${group}`, key && `key ${key}`].filter(Boolean);
+}
+const isGroupFull = (error) => error?.reason === "QUEUE_FULL" && "group" in error.metadata;
+/** Tells the callers that wait only for full groups. */
+function reportFullGroups(refused) {
+    const callers = new Map();
+    for (const { caller, entry, failure } of refused) {
+        if (caller.onFullGroups && isGroupFull(failure) && !callers.get(caller)?.push(entry))
+            callers.set(caller, [entry]);
+    }
+    for (const [caller, entries] of callers)
+        if (entries.length === caller.open)
+            caller.onFullGroups?.(entries);
+}
+/** Removes the entries that must not overtake the stuck ones, and returns them. */
+function takeBehind(stuck, entries) {
+    const held = new Set(stuck.flatMap(sharedOrdersOf)), behind = [];
+    for (const entry of entries.splice(0)) {
+        const orders = sharedOrdersOf(entry), waits = orders.some((order) => held.has(order));
+        if (waits)
+            orders.forEach((order) => held.add(order));
+        (waits ? behind : entries).push(entry);
+    }
+    return behind;
+}
+/** Returns the later entries, or fails them too if one that was sent has timed out. */
+function unlessFailed(sent, later) {
+    const failure = sent.map((each) => each.outcome).find((each) => each.temporary);
+    if (!failure)
+        return later;
+    const outcome = new errors_js_1.FilaError(`not sent, after an earlier batch had failed: ${failure.message}`, failure.code, { ...failure, maybeDone: false });
+    for (const entry of later)
+        entry.outcome = outcome;
+    return [];
 }
 /** A key comes once in a batch. Otherwise the repeat of a refused task could replace a newer one. */
 function batchSize(entryAt) {

@@ -23,6 +23,8 @@ export interface QueueSettings {
     orderedGroups: boolean;
     deadLetterRetention: number;
     maxTasks: number | bigint;
+    /** Beyond this many of one group, its new tasks are refused. */
+    maxTasksPerGroup: number | bigint;
     maxBytes: number | bigint;
     /** How many tasks all workers together can have. */
     maxLeased: number;

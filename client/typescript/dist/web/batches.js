@@ -53,16 +53,20 @@ export class Batches {
         throw outcomes.find((each) => !isReceipt(each));
     }
     async addInParts(queue, entries) {
-        for (let first = 0; first < entries.length;) {
-            const part = entries.slice(first, first += batchSize((at) => entries[first + at]));
-            await this.lineOf(queue).add(part);
-            const failure = part.map((each) => each.outcome).find((each) => each.temporary);
-            if (!failure)
-                continue;
-            const outcome = new FilaError(`not sent, after an earlier batch had failed: ${failure.message}`, failure.code, { ...failure, maybeDone: false });
-            while (first < entries.length)
-                entries[first++].outcome = outcome;
+        const aside = [];
+        while (entries.length) {
+            const part = entries.splice(0, batchSize((at) => entries[at]));
+            let ended;
+            const stuck = await new Promise((resolve) => {
+                ended = this.lineOf(queue).add(part, resolve).then(() => resolve([]));
+            });
+            if (stuck.length) {
+                const behind = takeBehind(stuck, entries);
+                aside.push(ended.then(() => this.addInParts(queue, unlessFailed(stuck, behind))));
+            }
+            entries = unlessFailed(stuck.length ? [] : part, entries);
         }
+        await Promise.all(aside);
     }
     lineOf(queue) {
         let line = this.lines.get(queue);
@@ -76,16 +80,17 @@ class Line {
         this.calls = calls;
         this.queue = queue;
         this.waiting = [];
+        this.fullGroups = new Map();
         void this.drain(onEmpty);
     }
-    add(entries) {
+    add(entries, onFullGroups) {
         return new Promise((resolve) => {
             const cancelDeadline = deadline(this.calls.timeout, () => own.forEach((each) => this.expire(each)));
             const end = () => {
                 cancelDeadline();
                 resolve();
             };
-            const caller = { since: now(), open: entries.length, end };
+            const caller = { since: now(), open: entries.length, end, onFullGroups };
             const own = entries.map((entry) => ({ entry, caller, isUnderWay: false, maybeDone: false }));
             this.waiting.push(...own);
             this.wake?.();
@@ -103,7 +108,8 @@ class Line {
             const round = this.waiting.splice(0), newest = round[round.length - 1], wasTried = Boolean(newest.failure);
             await this.sendRound(round);
             const refused = round.filter((each) => this.isWorthATry(each));
-            const isFull = !wasTried && !newest.entry.outcome;
+            reportFullGroups(refused);
+            const isFull = !wasTried && !newest.entry.outcome && !isGroupFull(newest.failure);
             if (refused.length && (isFull || !this.waiting.length)) {
                 await new Promise((resolve) => {
                     const timer = after(jitter(REFUSED_PAUSE), resolve);
@@ -115,13 +121,30 @@ class Line {
         onEmpty();
     }
     async sendRound(round) {
-        const held = new Set();
-        for (let first = 0; first < round.length;) {
-            const part = round.slice(first, first += batchSize((at) => round[first + at]?.entry));
+        const held = new Set(), free = this.withoutFullGroups(round);
+        for (let first = 0; first < free.length;) {
+            const part = free.slice(first, first += batchSize((at) => free[first + at]?.entry));
             await this.send(held.size ? part.filter((each) => !ordersOf(each).some((order) => held.has(order))) : part);
             for (const order of part.filter((each) => this.isWorthATry(each)).flatMap(ordersOf))
                 held.add(order);
         }
+    }
+    withoutFullGroups(round) {
+        for (const [group, { until }] of this.fullGroups)
+            if (until <= now())
+                this.fullGroups.delete(group);
+        if (!this.fullGroups.size)
+            return round;
+        const held = new Set();
+        return round.filter((each) => {
+            const full = this.fullGroups.get(each.entry.message.group), orders = sharedOrdersOf(each.entry);
+            if (each.entry.outcome || (!full && !orders.some((order) => held.has(order))))
+                return true;
+            if (full)
+                each.failure = full.refusal;
+            orders.forEach((order) => held.add(order));
+            return false;
+        });
     }
     async send(given) {
         let batch = given.filter((each) => this.isWorthATry(each));
@@ -165,7 +188,11 @@ class Line {
         each.maybeDone ||= each.isUnderWay && error.maybeDone;
         each.isUnderWay = false;
         if (error.temporary)
-            this.failure = each.failure = error;
+            each.failure = error;
+        if (isGroupFull(error))
+            this.fullGroups.set(each.entry.message.group, { until: now() + REFUSED_PAUSE / 2, refusal: error });
+        else if (error.temporary)
+            this.failure = error;
     }
 }
 export const isReceipt = (outcome) => "duplicate" in Object(outcome);
@@ -176,8 +203,41 @@ function settle({ entry, caller, maybeDone, isUnderWay }, outcome) {
     if (--caller.open === 0)
         caller.end();
 }
-function ordersOf({ caller, entry: { message: { group, replace_key: key } } }) {
-    return [caller, group && `group ${group}`, key && `key ${key}`].filter(Boolean);
+function ordersOf({ caller, entry, failure }) {
+    return isGroupFull(failure) ? sharedOrdersOf(entry) : [caller, ...sharedOrdersOf(entry)];
+}
+function sharedOrdersOf({ message: { group, replace_key: key } }) {
+    return [group && `group ${group}`, key && `key ${key}`].filter(Boolean);
+}
+const isGroupFull = (error) => error?.reason === "QUEUE_FULL" && "group" in error.metadata;
+function reportFullGroups(refused) {
+    const callers = new Map();
+    for (const { caller, entry, failure } of refused) {
+        if (caller.onFullGroups && isGroupFull(failure) && !callers.get(caller)?.push(entry))
+            callers.set(caller, [entry]);
+    }
+    for (const [caller, entries] of callers)
+        if (entries.length === caller.open)
+            caller.onFullGroups?.(entries);
+}
+function takeBehind(stuck, entries) {
+    const held = new Set(stuck.flatMap(sharedOrdersOf)), behind = [];
+    for (const entry of entries.splice(0)) {
+        const orders = sharedOrdersOf(entry), waits = orders.some((order) => held.has(order));
+        if (waits)
+            orders.forEach((order) => held.add(order));
+        (waits ? behind : entries).push(entry);
+    }
+    return behind;
+}
+function unlessFailed(sent, later) {
+    const failure = sent.map((each) => each.outcome).find((each) => each.temporary);
+    if (!failure)
+        return later;
+    const outcome = new FilaError(`not sent, after an earlier batch had failed: ${failure.message}`, failure.code, { ...failure, maybeDone: false });
+    for (const entry of later)
+        entry.outcome = outcome;
+    return [];
 }
 function batchSize(entryAt) {
     const keys = new Set();

@@ -19,7 +19,7 @@ const RATE = {
 const KINDS = {
     maxAttempts: COUNT, leaseDuration: TIME, retryDelay: TIME, retryDelayMax: TIME, dedupWindow: TIME, defaultTtl: TIME,
     deadLetterRetention: TIME, maxTasks: COUNT, maxBytes: COUNT, maxLeased: COUNT, maxLeasedPerGroup: COUNT, rate: RATE,
-    ratePerGroup: RATE, timeLimit: TIME, keepDone: TIME, keepDoneBytes: COUNT,
+    ratePerGroup: RATE, timeLimit: TIME, keepDone: TIME, keepDoneBytes: COUNT, maxTasksPerGroup: COUNT,
     orderedGroups: { write: flagOf, read: Boolean },
     dropExpired: {
         write: (name, value) => flagOf(name, value) ? "EXPIRED_TASKS_DROP" : "EXPIRED_TASKS_DEAD",
