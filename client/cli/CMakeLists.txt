@@ -13,7 +13,8 @@ fila_layer(NAME fila_cli
     post/content_coding.cc post/endpoint_health.cc post/http_client.cc post/http_connection.cc post/http_text.cc
     post/http_tls.cc post/http_url.cc post/libcurl.cc post/outage.cc post/post_settings.cc post/send_buffer.cc
     post/task_poster.cc post/webhook.cc
-    queues/caller_trace.cc queues/dlq.cc queues/enqueue.cc queues/group.cc queues/line_reader.cc queues/queue.cc
+    queues/caller_trace.cc queues/dlq.cc queues/eager_sender.cc queues/enqueue.cc queues/group.cc
+    queues/line_reader.cc queues/queue.cc
     queues/queue_change.cc queues/schedule.cc queues/set.cc queues/setting_notes.cc queues/task.cc queues/tasks.cc
     queues/worker.cc queues/task_choice.cc queues/import.cc queues/json_objects.cc queues/saved_task.cc
     queues/failure.cc queues/leftovers.cc queues/notes.cc queues/queue_keys.cc queues/setting_key.cc
@@ -22,7 +23,7 @@ fila_layer(NAME fila_cli
     settings/staying.cc
     work/left_behind.cc work/output_guard.cc work/parallel_printer.cc work/task_json.cc work/task_printer.cc
     work/work.cc
-    outbox/batch_sender.cc outbox/database.cc outbox/outbox.cc outbox/outbox_table.cc outbox/relay.cc
+    outbox/batch_sender.cc outbox/database.cc outbox/group_holds.cc outbox/outbox.cc outbox/outbox_table.cc outbox/relay.cc
     outbox/row_sender.cc outbox/row_task.cc
   LINK fila_client fila_journal fila_requests fila_rest_json fila_store tomlplusplus::tomlplusplus
        CLI11::CLI11 nlohmann_json::nlohmann_json absl::str_format

@@ -28,8 +28,14 @@ constexpr char kOutboxStatusSql[] = R"(
 WITH queues AS (
   SELECT left(queue, 100) AS queue, count(*) FILTER (WHERE error IS NULL) AS waiting, count(error) AS refused,
          min(created_at) FILTER (WHERE error IS NULL AND isfinite(created_at)) AS waiting_since,
-         max(waits_for) FILTER (WHERE error IS NULL) AS waits_for
+         coalesce(max(waits_for) FILTER (WHERE error IS NULL AND NOT starts_with(waits_for, '$1')),
+                  max(waits_for) FILTER (WHERE error IS NULL)) AS waits_for
   FROM fila_outbox GROUP BY 1),
+full_groups AS (
+  SELECT left(queue, 100) AS queue, left(options->>'group', 200) AS "group", count(*) AS waiting
+  FROM fila_outbox WHERE error IS NULL AND (queue, options->>'group') IN (
+    SELECT queue, options->>'group' FROM fila_outbox WHERE error IS NULL AND starts_with(waits_for, '$1'))
+  GROUP BY 1, 2 ORDER BY 3 DESC, 1, 2 LIMIT $0),
 aged AS (
   SELECT *, round(extract(epoch FROM clock_timestamp() - waiting_since)::numeric, 3) AS oldest_seconds FROM queues),
 listed AS (
@@ -39,6 +45,7 @@ listed AS (
 SELECT json_build_object(
   'waiting', coalesce(sum(waiting), 0), 'refused', coalesce(sum(refused), 0),
   'oldest_seconds', coalesce(max(oldest_seconds), 0), 'queues', coalesce(json_agg(aged ORDER BY queue), '[]'),
+  'full_groups', (SELECT coalesce(json_agg(full_groups ORDER BY waiting DESC, queue, "group"), '[]') FROM full_groups),
   'refused_rows', (SELECT coalesce(json_agg(listed ORDER BY id), '[]') FROM listed))
 FROM aged)";
 
@@ -54,11 +61,16 @@ std::string DescribeOutbox(const nlohmann::ordered_json& status) {
                       oldest.is_null() ? "-" : Age(ToProto(absl::Seconds(oldest.get<double>()))),
                       OutboxCell(queue["refused"]), OutboxCell(queue["waits_for"])});
   }
+  std::vector<std::vector<std::string>> groups = {{"full group", "queue", "waiting"}};
+  for (const auto& group : status["full_groups"]) {
+    groups.push_back({OutboxCell(group["group"]), OutboxCell(group["queue"]), OutboxCell(group["waiting"])});
+  }
   std::vector<std::vector<std::string>> rows = {{"refused row", "queue", "error"}};
   for (const auto& row : status["refused_rows"]) {
     rows.push_back({OutboxCell(row["id"]), OutboxCell(row["queue"]), OutboxCell(row["error"])});
   }
   return absl::StrCat(queues.size() > 1 ? Table(queues, Numbers::kLeft) + "\n" : "",
+                      groups.size() > 1 ? Table(groups, Numbers::kLeft) + "\n" : "",
                       rows.size() > 1 ? Table(rows, Numbers::kLeft) + "\n" : "", OutboxCell(status["waiting"]),
                       " waiting, ", OutboxCell(status["refused"]), " refused",
                       status["refused"] > rows.size() - 1 ? " (--limit lists more)\n" : "\n");
@@ -75,10 +87,10 @@ int RunOutboxStatus(const Common& common, const OutboxSettings& settings, Consol
   absl::Status ready = database.Check();
   if (ready.ok()) ready = database.Connect();
   if (!ready.ok()) return FailOutbox(console, ready);
-  const auto answer = database.Run(
-      absl::StrCat("SET LOCAL row_security = off; SET LOCAL TimeZone = 'UTC'; SET LOCAL statement_timeout = ",
-                   absl::ToInt64Milliseconds(common.timeout), ";",
-                   absl::Substitute(kOutboxStatusSql, settings.limit == 0 ? "ALL" : absl::StrCat(settings.limit))));
+  const auto answer = database.Run(absl::StrCat(
+      "SET LOCAL row_security = off; SET LOCAL TimeZone = 'UTC'; SET LOCAL statement_timeout = ",
+      absl::ToInt64Milliseconds(common.timeout), ";",
+      absl::Substitute(kOutboxStatusSql, settings.limit == 0 ? "ALL" : absl::StrCat(settings.limit), kOnlyGroupWaits)));
   if (!answer.ok()) return FailOutbox(console, answer.status());
   // Print replaces bytes that are not UTF-8, which a database without an encoding can have.
   const auto status =
@@ -118,7 +130,8 @@ void DeclareOutbox(Command fila) {
   }
   run.Duration("--poll-interval", to.poll_interval, "how often to look for new rows", absl::Milliseconds(1),
                absl::Minutes(1));
-  status.Number("--limit", to.limit, "list at most this many refused rows; 0 lists all [20]", 0, kCountMax);
+  status.Number("--limit", to.limit, "list at most this many refused rows and full groups; 0 lists all [20]", 0,
+                kCountMax);
 }
 
 }  // namespace fila::cli

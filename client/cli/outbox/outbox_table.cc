@@ -1,5 +1,6 @@
 #include "client/cli/outbox/outbox_table.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/escaping.h"
@@ -65,18 +66,37 @@ COMMIT)";
 constexpr char kReadSql[] = R"(/* fila outbox */
 SELECT id, extract(epoch FROM created_at), queue, left(task_id, 129), bytes, CASE WHEN bytes <= $2 THEN payload END,
        CASE WHEN bytes <= $2 THEN encode(payload_bytes, 'base64') END, json, waits_for,
-       (SELECT true FROM fila_outbox AS own WHERE own.id = summed.id FOR UPDATE SKIP LOCKED)
+       (SELECT true FROM fila_outbox AS own WHERE own.id = summed.id FOR UPDATE SKIP LOCKED), task_group
 FROM (
   SELECT *, sum(CASE WHEN bytes <= $2 THEN bytes ELSE 0 END + octet_length(json))
             OVER (ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS bytes_before
   FROM (
     SELECT head.* FROM (VALUES $0) AS share(name, size), LATERAL (
       SELECT id, created_at, queue, task_id, payload, payload_bytes, waits_for,
+             CASE WHEN pg_column_size(options) < $3 THEN left(options->>'group', 129) END AS task_group,
              coalesce(octet_length(payload), octet_length(payload_bytes), 0) AS bytes,
              CASE WHEN pg_column_size(options) >= $3 THEN '' ELSE coalesce(left(options::text, $3), 'null') END AS json
-      FROM fila_outbox WHERE error IS NULL AND queue BETWEEN name AND name ORDER BY queue, id LIMIT size) AS head
+      FROM ($5) AS chosen) AS head
     LIMIT $1) AS heads) AS summed
 WHERE coalesce(bytes_before, 0) < $4)";
+
+constexpr char kFirstRowsSql[] = R"(
+SELECT * FROM fila_outbox WHERE error IS NULL AND queue BETWEEN name AND name ORDER BY queue, id LIMIT size)";
+
+// For shares with two more columns: the first id of each held group, and the groups to try. Both parts are merged by
+// id before anything is cut off, so no row comes without the earlier ones of its group.
+constexpr char kFirstRowsPastGroupsSql[] = R"(
+(SELECT * FROM fila_outbox
+ WHERE error IS NULL AND queue BETWEEN name AND name
+   AND (id >= (column3->>coalesce(options->>'group', ''))::bigint) IS NOT TRUE
+ ORDER BY queue, id LIMIT size)
+UNION ALL
+SELECT own.* FROM jsonb_each_text(column4) AS tried, LATERAL (
+  SELECT * FROM fila_outbox
+  WHERE error IS NULL AND (queue, id) >= (name, (column3->>tried.key)::bigint) AND queue <= name
+    AND coalesce(options->>'group', '') = tried.key
+  ORDER BY queue, id LIMIT tried.value::int) AS own
+ORDER BY id LIMIT size)";
 
 absl::Time TimeInCell(const SqlRows& rows, int row, int column) {
   return absl::UnixEpoch() + absl::Seconds(rows.Number(row, column));
@@ -121,14 +141,28 @@ absl::StatusOr<bool> OutboxTable::Lock() {
   return false;
 }
 
+std::string OutboxTable::HeldGroupsOf(const Share& share) {
+  std::vector<std::string> first_ids, rows;  // names and values in turn
+  for (const HeldGroup& group : share.held) {
+    const std::string name = database_.Literal(group.name);
+    first_ids.push_back(absl::StrCat(name, ",'", group.first_id, "'"));
+    if (group.rows > 0) rows.push_back(absl::StrCat(name, ",'", group.rows, "'"));
+  }
+  return absl::StrCat(",jsonb_object(ARRAY[", absl::StrJoin(first_ids, ","), "]::text[]),jsonb_object(ARRAY[",
+                      absl::StrJoin(rows, ","), "]::text[])");
+}
+
 absl::StatusOr<OutboxTable::Rows> OutboxTable::Read(const std::vector<Share>& shares) {
-  const std::string values = absl::StrJoin(shares, ",", [this](std::string* out, const Share& share) {
-    absl::StrAppend(out, "(", database_.Literal(share.queue), ",", share.rows, ")");
+  const bool passes = std::ranges::any_of(shares, [](const Share& share) { return !share.held.empty(); });
+  const std::string values = absl::StrJoin(shares, ",", [this, passes](std::string* out, const Share& share) {
+    absl::StrAppend(out, "(", database_.Literal(share.queue), ",", share.rows, passes ? HeldGroupsOf(share) : "", ")");
   });
-  const auto found = database_.Run(
-      absl::Substitute(kReadSql, values, kRoundRowsMax, kRowPayloadBytesMax, kRowOptionsBytesMax, kRoundBytes));
+  const absl::Time began = SinceBoot();
+  const auto found =
+      database_.Run(absl::Substitute(kReadSql, values, kRoundRowsMax, kRowPayloadBytesMax, kRowOptionsBytesMax,
+                                     kRoundBytes, passes ? kFirstRowsPastGroupsSql : kFirstRowsSql));
   if (!found.ok()) return found.status();
-  Rows read;
+  Rows read{.rows = {}, .more = false, .took = SinceBoot() - began};
   size_t bytes = 0;
   for (int i = 0; i < found->size(); ++i) {
     OutboxRow& row = read.rows.emplace_back(OutboxRow{.key = {found->Text(i, 0), found->Text(i, 1)},
@@ -138,6 +172,7 @@ absl::StatusOr<OutboxTable::Rows> OutboxTable::Read(const std::vector<Share>& sh
                                                       .payload_bytes = static_cast<size_t>(found->Number(i, 4)),
                                                       .payload = found->Text(i, 5),
                                                       .options = found->Text(i, 7),
+                                                      .group = found->Text(i, 10),
                                                       .waits_for = found->Text(i, 8),
                                                       .is_locked = found->IsNull(i, 9)});
     if (!found->IsNull(i, 6)) absl::Base64Unescape(found->Text(i, 6), &row.payload);

@@ -18,6 +18,8 @@
 namespace fila::cli {
 
 extern const char kOutboxSchema[];
+// The start of `waits_for`, if the row holds up only its group.
+inline constexpr char kOnlyGroupWaits[] = "only full groups wait: ";
 
 inline constexpr size_t kRoundRowsMax = 1000;
 inline constexpr size_t kRowPayloadBytesMax = size_t{8} << 20;    // no node accepts more
@@ -39,6 +41,7 @@ struct OutboxRow {
   size_t payload_bytes = 0;
   std::string payload;  // empty if it is too large
   std::string options;  // JSON; empty if they are too large
+  std::string group;    // from the options
   std::string waits_for;
   bool is_locked = false;  // by another transaction, which may change or delete it
 };
@@ -58,13 +61,21 @@ class OutboxTable {
     bool more = false;
     absl::Duration cost;  // for the database
   };
+  // Of its rows from `first_id` on, only the first `rows` are read. Those before it have committed late, and are read like any other.
+  struct HeldGroup {
+    std::string name;
+    std::string first_id;
+    size_t rows = 0;
+  };
   struct Share {
     std::string queue;
     size_t rows = 0;
+    std::vector<HeldGroup> held = {};
   };
   struct Rows {
     std::vector<OutboxRow> rows;
     bool more = false;  // a limit of the round was reached
+    absl::Duration took;
   };
   enum class Then { kRest, kLock };
 
@@ -91,6 +102,7 @@ class OutboxTable {
 
  private:
   std::string Begin() const;
+  std::string HeldGroupsOf(const Share& share);
 
   Database& database_;
   bool locked_ = false;

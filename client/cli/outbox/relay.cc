@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/cli/outbox/group_holds.h"
 #include "client/cli/outbox/outbox_table.h"
 #include "client/cli/outbox/problem_log.h"
 #include "client/cli/outbox/queue_holds.h"
@@ -61,7 +62,9 @@ class Relay {
     search_cost_ += queues->cost;
     std::vector<OutboxTable::Share> shares;
     for (const std::string& queue : queues->names) {
-      if (const size_t rows = holds_.RowsToRead(queue, SinceBoot()); rows > 0) shares.push_back({queue, rows});
+      const absl::Time now = SinceBoot();
+      const size_t rows = group_holds_.Rests(queue, now) ? 0 : holds_.RowsToRead(queue, now);
+      if (rows > 0) shares.push_back({queue, rows, group_holds_.ToRead(queue, now)});
     }
     if (!shares.empty()) {
       // A relay that is cut off from Fila must leave the lock to another.
@@ -82,6 +85,7 @@ class Relay {
   absl::StatusOr<absl::Duration> EndTurns() {
     after_.reset();
     holds_.ForgetOld(SinceBoot());
+    group_holds_.ForgetOld(SinceBoot());
     const absl::Duration cost = std::min(search_cost_, last_search_cost_);  // one slow search can be chance
     last_search_cost_ = std::exchange(search_cost_, absl::ZeroDuration());
     if (std::exchange(more_waits_, false)) return absl::ZeroDuration();
@@ -92,6 +96,7 @@ class Relay {
   absl::Status Move(const std::vector<OutboxTable::Share>& shares) {
     absl::StatusOr<OutboxTable::Rows> read = table_.Read(shares);
     if (!read.ok()) return read.status();
+    group_holds_.NoteRead(shares, *read, SinceBoot());
     if (read->more) YieldAfter(read->rows.back().queue);
     const absl::StatusOr<RowSender::Progress> sent = sender_.Send(std::move(read->rows));
     if (!sent.ok()) return sent.status();
@@ -115,8 +120,9 @@ class Relay {
   const absl::Notification& stop_;
   OutboxTable table_{database_};
   QueueHolds holds_;
+  GroupHolds group_holds_;
   std::vector<RowFate> fates_;  // that are not in the table yet
-  RowSender sender_{common_, table_, holds_, fates_, stop_};
+  RowSender sender_{common_, table_, holds_, group_holds_, fates_, stop_};
   ProblemLog database_problems_{common_};
   bool began_ = false;
 

@@ -42,22 +42,25 @@ client::Options OptionsOfRelay(Common common) {
 
 }  // namespace
 
-RowSender::RowSender(const Common& common, OutboxTable& table, QueueHolds& holds, std::vector<RowFate>& fates,
-                     const absl::Notification& stop)
+RowSender::RowSender(const Common& common, OutboxTable& table, QueueHolds& holds, GroupHolds& group_holds,
+                     std::vector<RowFate>& fates, const absl::Notification& stop)
     : table_(table),
       holds_(holds),
+      group_holds_(group_holds),
       fates_(fates),
       stop_(stop),
       sender_(OptionsOfRelay(common)),
       fila_problems_(common),
-      row_problems_(common) {}
+      row_problems_(common),
+      group_problems_(common) {}
 
 absl::StatusOr<RowSender::Progress> RowSender::Send(std::vector<OutboxRow> rows) {
   progress_ = {};
   std::deque<Outgoing> outgoing = TasksOf(std::move(rows));
-  // A queue that may refuse again must not spoil the others' batch.
-  const auto held = std::stable_partition(outgoing.begin(), outgoing.end(),
-                                          [this](const Outgoing& one) { return !holds_.Has(one.row.queue); });
+  // A queue or group that may refuse again must not spoil the others' batch.
+  const auto held = std::stable_partition(outgoing.begin(), outgoing.end(), [this](const Outgoing& one) {
+    return !holds_.Has(one.row.queue) && !group_holds_.Has(one.row);
+  });
   std::deque<Outgoing> doubtful(std::make_move_iterator(held), std::make_move_iterator(outgoing.end()));
   outgoing.erase(held, outgoing.end());
   absl::Status status = SendAll(outgoing);
@@ -104,9 +107,12 @@ absl::Status RowSender::SendAll(std::deque<Outgoing>& outgoing) {
       continue;
     }
     last_queue_ = outgoing[size - 1].row.queue;
-    TakeResults(outgoing, size, results);
+    const bool passed = PassFullGroup(outgoing, size, whole);
+    if (!passed) TakeResults(outgoing, size, results);
     const bool was_bad = !fates_.empty() && fates_.back().kind == RowFate::Kind::kRefused;  // they often come in runs
-    if (size > 1 || !was_bad) size *= 2;
+    // A refusal names only one group, and each costs the node as much as its whole batch.
+    if (passed) size = std::max<size_t>(size / 2, 1);
+    if (!passed && (size > 1 || !was_bad)) size *= 2;
     if (outgoing.empty() || (calls < kRoundCallsMax && (!was_bad || SinceBoot() < end))) continue;
     progress_.cut_short_after = last_queue_;
     break;
@@ -157,24 +163,44 @@ bool RowSender::Reached(const absl::Status& status) {
   return false;
 }
 
+bool RowSender::PassFullGroup(std::deque<Outgoing>& outgoing, size_t size, const absl::Status& refusal) {
+  const std::optional<std::string> group = client::FullGroupOf(refusal);
+  if (!group.has_value()) return false;
+  const std::string queue = outgoing.front().row.queue;
+  const auto is_held = [&](const Outgoing& one) { return one.row.queue == queue && one.row.group == *group; };
+  const auto first = std::ranges::find_if(outgoing, is_held);
+  if (std::cmp_greater_equal(first - outgoing.begin(), size) || !HoldGroup(first->row, refusal)) return false;
+  std::erase_if(outgoing, is_held);
+  return true;
+}
+
 void RowSender::TakeResults(std::deque<Outgoing>& outgoing, size_t size,
                             const absl::StatusOr<std::vector<absl::Status>>& results) {
   std::optional<std::string> waiting_queue;
+  std::optional<std::pair<std::string, std::string>> waiting_group;  // with its queue
   for (size_t i = 0; i < size; ++i, outgoing.pop_front()) {
     const OutboxRow& row = outgoing.front().row;
     const absl::Status& result = results.ok() ? (*results)[i] : results.status();
     if (result.ok() || IsForGood(result)) {
       EndRow(row, result);
+    } else if (results.ok() && client::FullGroupOf(result).has_value() && HoldGroup(row, result)) {
+      waiting_group.emplace(row.queue,
+                            row.group);  // each row of this batch has its own queue, so only the last can have more
     } else if (row.queue != waiting_queue) {
       waiting_queue = row.queue;
       HoldQueue(row, result);
     }
   }
   while (!outgoing.empty() && outgoing.front().row.queue == waiting_queue) outgoing.pop_front();
+  if (!waiting_group.has_value()) return;
+  std::erase_if(outgoing, [&](const Outgoing& one) {
+    return one.row.queue == waiting_group->first && one.row.group == waiting_group->second;
+  });
 }
 
 void RowSender::EndRow(const OutboxRow& row, const absl::Status& result) {
   if (holds_.Ease(row.queue)) progress_.eased_hold = true;
+  if (group_holds_.Ease(row)) progress_.eased_hold = true;
   if (result.ok()) return fates_.push_back({.key = row.key});
   fates_.push_back({.key = row.key, .kind = RowFate::Kind::kRefused, .why = WhyNotRelayed(result)});
   const std::string queue(CutText(row.queue, 80));
@@ -185,11 +211,25 @@ void RowSender::EndRow(const OutboxRow& row, const absl::Status& result) {
 void RowSender::HoldQueue(const OutboxRow& row, const absl::Status& refusal) {
   holds_.Hold(row.queue, SinceBoot());
   const std::string why = WhyNotRelayed(refusal);
-  if (why != row.waits_for && !row.is_locked)
-    fates_.push_back({.key = row.key, .kind = RowFate::Kind::kWaits, .why = why});
+  NoteWait(row, why);
   if (IsClusterOutage(refusal)) return;
   row_problems_.Report(absl::StrCat(client::ReasonOf(refusal), " ", row.queue),
                        absl::StrCat("the rows for queue ", row.queue, " wait: ", why));
+}
+
+bool RowSender::HoldGroup(const OutboxRow& row, const absl::Status& refusal) {
+  if (!group_holds_.Hold(row, SinceBoot())) return false;
+  const std::string why = WhyNotRelayed(refusal);
+  NoteWait(row, kOnlyGroupWaits + why);
+  group_problems_.Report(
+      absl::StrCat(row.queue, " ", row.group),
+      absl::StrCat("the rows of one group for queue ", row.queue, " wait, and the others go on: ", why));
+  return true;
+}
+
+void RowSender::NoteWait(const OutboxRow& row, const std::string& why) {
+  if (why == row.waits_for || row.is_locked) return;
+  fates_.push_back({.key = row.key, .kind = RowFate::Kind::kWaits, .why = why});
 }
 
 }  // namespace fila::cli

@@ -1,5 +1,5 @@
 // Sends the rows of one round to Fila, and decides what becomes of each: it is relayed, refused, or waits. No row
-// passes a waiting one of its queue. Not thread-safe.
+// passes a waiting one of its queue, unless that waits only for its own group. Not thread-safe.
 #ifndef FILA_CLIENT_CLI_OUTBOX_ROW_SENDER_H_
 #define FILA_CLIENT_CLI_OUTBOX_ROW_SENDER_H_
 
@@ -13,6 +13,7 @@
 #include "absl/synchronization/notification.h"
 #include "client/cli/base/command.h"
 #include "client/cli/outbox/batch_sender.h"
+#include "client/cli/outbox/group_holds.h"
 #include "client/cli/outbox/outbox_table.h"
 #include "client/cli/outbox/problem_log.h"
 #include "client/cli/outbox/queue_holds.h"
@@ -24,12 +25,12 @@ class RowSender {
  public:
   struct Progress {
     std::optional<std::string> cut_short_after;  // the last queue that had its turn, if the round took too long
-    bool eased_hold = false;                     // a held queue took rows, so it may have more
+    bool eased_hold = false;                     // a held queue or group took rows, so it may have more
   };
 
   // Appends to `fates`, also in a round that fails.
-  RowSender(const Common& common, OutboxTable& table, QueueHolds& holds, std::vector<RowFate>& fates,
-            const absl::Notification& stop);
+  RowSender(const Common& common, OutboxTable& table, QueueHolds& holds, GroupHolds& group_holds,
+            std::vector<RowFate>& fates, const absl::Notification& stop);
 
   // The table must be locked, and the rows of a queue must be neighbours. Fails only if the lock is lost.
   absl::StatusOr<Progress> Send(std::vector<OutboxRow> rows);
@@ -54,21 +55,28 @@ class RowSender {
   // Removes the first `size`, and the later rows of a queue that now waits.
   void TakeResults(std::deque<Outgoing>& outgoing, size_t size,
                    const absl::StatusOr<std::vector<absl::Status>>& results);
+  // If the first `size` rows, of one queue, were refused for a full group, holds it and removes all its rows.
+  bool PassFullGroup(std::deque<Outgoing>& outgoing, size_t size, const absl::Status& refusal);
   bool Reached(const absl::Status& status);
   // `result` is OK, or a refusal for good.
   void EndRow(const OutboxRow& row, const absl::Status& result);
   void HoldQueue(const OutboxRow& row, const absl::Status& refusal);
+  // Returns false, and does nothing, if the whole queue must wait.
+  bool HoldGroup(const OutboxRow& row, const absl::Status& refusal);
+  void NoteWait(const OutboxRow& row, const std::string& why);
 
   OutboxTable& table_;
   QueueHolds& holds_;
+  GroupHolds& group_holds_;
   std::vector<RowFate>& fates_;
   const absl::Notification& stop_;
   BatchSender sender_;
   ProblemLog fila_problems_;
   ProblemLog row_problems_;
-  Progress progress_;       // of this round
-  std::string last_queue_;  // that was sent a task
-  DueOrder due_order_;      // by the database's clock
+  ProblemLog group_problems_;  // so that many full groups hide no other problem
+  Progress progress_;          // of this round
+  std::string last_queue_;     // that was sent a task
+  DueOrder due_order_;         // by the database's clock
 };
 
 }  // namespace fila::cli

@@ -15,6 +15,7 @@
 #include "client/cli/queues/setting_notes.h"
 #include "client/cli/queues/task.h"
 #include "client/cli/queues/task_choice.h"
+#include "common/proto/group_weight.h"
 #include "fila/pages.h"
 
 namespace fila::cli {
@@ -32,9 +33,13 @@ struct GroupArguments {
   std::optional<double> rate;
   uint32_t burst = 0;
   std::optional<uint32_t> max_leased;
+  std::optional<uint64_t> max_tasks;
+  std::optional<uint32_t> weight;
   // reset
   bool reset_rate = false;
   bool reset_max_leased = false;
+  bool reset_max_tasks = false;
+  bool reset_weight = false;
 };
 
 std::string OwnRate(const v1::GroupSettings& own, const std::string& absent) {
@@ -44,6 +49,15 @@ std::string OwnRate(const v1::GroupSettings& own, const std::string& absent) {
 std::string OwnLimit(const v1::GroupSettings& own, const std::string& absent) {
   if (!own.has_max_leased()) return absent;
   return own.max_leased() == 0 ? "no limit" : absl::StrCat(own.max_leased());
+}
+
+std::string OwnSize(const v1::GroupSettings& own, const std::string& absent) {
+  if (!own.has_max_tasks()) return absent;
+  return own.max_tasks() == 0 ? "no limit" : absl::StrCat(own.max_tasks());
+}
+
+std::string OwnWeight(const v1::GroupSettings& own, const std::string& absent) {
+  return own.has_weight() ? absl::StrCat(own.weight()) : absent;
 }
 
 std::string HoldsOf(const v1::GroupSummary& group) {
@@ -75,16 +89,17 @@ absl::StatusOr<v1::ListGroupsResponse> FullestGroups(client::Client& client, v1:
 // `first`: the heading of the first column, "group" or "queue".
 std::string GroupTable(const v1::ListGroupsResponse& listed, const std::string& first) {
   if (listed.groups().empty()) return "no groups\n";
-  std::vector<std::vector<std::string>> rows = {
-      {first, "tasks", "ready", "in progress", "retrying", "dead", "own rate", "own max leased", "held by"}};
+  std::vector<std::vector<std::string>> rows = {{first, "tasks", "ready", "in progress", "retrying", "dead", "weight",
+                                                 "own rate", "own max leased", "own max tasks", "held by"}};
   for (const v1::GroupSummary& group : listed.groups()) {
     const auto failed = [&group](uint64_t tasks) { return group.has_retrying() ? absl::StrCat(tasks) : "?"; };
     const v1::GroupSettings& own = group.settings();
     rows.push_back({first == "queue" ? group.queue() : group.group(), absl::StrCat(group.tasks()),
                     absl::StrCat(group.ready()), absl::StrCat(group.in_progress()), failed(group.retrying()),
-                    failed(group.dead()), OwnRate(own, "-"), OwnLimit(own, "-"), HoldsOf(group)});
+                    failed(group.dead()), OwnWeight(own, "-"), OwnRate(own, "-"), OwnLimit(own, "-"), OwnSize(own, "-"),
+                    HoldsOf(group)});
   }
-  return SparseTable(std::move(rows), 3);
+  return SparseTable(std::move(rows), 5);
 }
 
 int RunGroupList(const Common& common, const GroupArguments& arguments, Console& console) {
@@ -118,6 +133,8 @@ std::string OwnSettingsTable(const v1::UpdateGroupResponse& updated) {
   const v1::GroupSettings& own = updated.settings();
   return Table({{"rate", OwnRate(own, "as the queue says")},
                 {"max leased", OwnLimit(own, "as the queue says")},
+                {"max tasks", OwnSize(own, "as the queue says")},
+                {"weight", OwnWeight(own, "1")},
                 {"paused", own.paused() ? "yes" : "no"}},
                Numbers::kLeft);
 }
@@ -160,9 +177,13 @@ int RunGroupUpdate(const Common& common, const GroupArguments& arguments, Consol
     own.mutable_rate()->set_burst(arguments.burst);
   }
   if (arguments.max_leased.has_value()) own.set_max_leased(*arguments.max_leased);
+  if (arguments.max_tasks.has_value()) own.set_max_tasks(*arguments.max_tasks);
+  if (arguments.weight.has_value()) own.set_weight(*arguments.weight);
   const v1::Rate before = own.rate().per_second() > 0 ? ReadOwnRate(common, arguments) : v1::Rate();
   const int exit_code = ChangeGroup(common, arguments, console, "group update", request);
-  if (exit_code == kExitDone) NoteResetBurst(console, {}, own.rate(), before);
+  if (exit_code != kExitDone) return exit_code;
+  NoteResetBurst(console, {}, own.rate(), before);
+  NoteGroupSize(common, console, arguments.queue, arguments.group, own.max_tasks());
   return exit_code;
 }
 
@@ -180,9 +201,12 @@ int RunGroupResume(const Common& common, const GroupArguments& arguments, Consol
 
 int RunGroupReset(const Common& common, const GroupArguments& arguments, Console& console) {
   v1::UpdateGroupRequest request;
-  const bool all = !arguments.reset_rate && !arguments.reset_max_leased;
+  const bool all =
+      !arguments.reset_rate && !arguments.reset_max_leased && !arguments.reset_max_tasks && !arguments.reset_weight;
   if (all || arguments.reset_rate) request.mutable_update_mask()->add_paths("rate");
   if (all || arguments.reset_max_leased) request.mutable_update_mask()->add_paths("max_leased");
+  if (all || arguments.reset_max_tasks) request.mutable_update_mask()->add_paths("max_tasks");
+  if (all || arguments.reset_weight) request.mutable_update_mask()->add_paths("weight");
   if (all) request.mutable_update_mask()->add_paths("paused");
   return ChangeGroup(common, arguments, console, "group reset", std::move(request));
 }
@@ -209,7 +233,7 @@ void DeclareGroup(Command fila) {
     return command;
   };
   const Command update =
-      add("update", "give one group a rate or limit of its own; other settings stay", RunGroupUpdate);
+      add("update", "give one group a weight, rate or limit of its own; other settings stay", RunGroupUpdate);
   const Option rate =
       update.Rate(to.rate, "deliver this many of its tasks per second, as 0.5, 6/h or 1/day; 0: no limit", 0);
   update
@@ -218,15 +242,24 @@ void DeclareGroup(Command fila) {
       .Needs(rate);
   const Option limit = update.Number("--max-leased", to.max_leased,
                                      "let workers have this many of its tasks at a time; 0: no limit", 0, kCountMax);
-  update.Check([rate, limit](const Console&) {
-    return rate.given() || limit.given() ? ""
-                                         : "update: say what to change, as in: fila group update mail ana --rate 5";
+  const Option size =
+      update.Number("--max-tasks", to.max_tasks,
+                    "refuse its new tasks while it has this many, dead letters aside; 0: no limit", 0, kAny);
+  const Option weight =
+      update.Number("--weight", to.weight, "its share of the workers: 3 gets three times as many as the default, 1", 1,
+                    kGroupWeightMax);
+  update.Check([rate, limit, size, weight](const Console&) {
+    return rate.given() || limit.given() || size.given() || weight.given()
+               ? ""
+               : "update: say what to change, as in: fila group update mail ana --rate 5";
   });
   add("pause", "stop the deliveries of one group; running tasks go on, and new ones are accepted", RunGroupPause);
   add("resume", "end a pause, or a snooze of the whole group", RunGroupResume);
   const Command reset = add("reset", "return a group to the settings of its queue, and resume it", RunGroupReset);
   reset.Flag("--rate", to.reset_rate, "only reset its rate and burst");
-  reset.Flag("--max-leased", to.reset_max_leased, "only reset its limit");
+  reset.Flag("--max-leased", to.reset_max_leased, "only reset its limit on leased tasks");
+  reset.Flag("--max-tasks", to.reset_max_tasks, "only reset its limit on unfinished tasks");
+  reset.Flag("--weight", to.reset_weight, "only reset its weight");
 }
 
 }  // namespace fila::cli

@@ -6,6 +6,8 @@
 #include <fstream>
 #include <map>
 #include <optional>
+#include <set>
+#include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -17,6 +19,7 @@
 #include "client/cli/base/progress.h"
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/queues/due_order.h"
+#include "client/cli/queues/eager_sender.h"
 #include "client/cli/queues/json_objects.h"
 #include "client/cli/queues/saved_task.h"
 #include "client/cli/queues/task.h"
@@ -42,6 +45,7 @@ constexpr size_t kBatchBytes = size_t{256} << 10;  // a batch ends with the task
 // How far DueOrder may postpone a task outside a FIFO group, where being on time matters more than the order.
 constexpr absl::Duration kShiftMax = absl::Seconds(1);
 constexpr size_t kDueOrdersMax = 100'000;
+constexpr size_t kAsideBytesMax = size_t{64} << 20;  // beyond this, the import waits for the full groups
 
 // A line of the summary.
 struct Count {
@@ -70,6 +74,7 @@ constexpr std::array kSummary = {&kAdded,        &kWithoutSet,   &kWithoutKey,  
 struct Pending {
   SavedTask saved;
   uint64_t line = 0;
+  uint64_t number = 0;                          // in the input, from 1
   absl::Time due = absl::InfinitePast();        // in its new queue
   absl::Duration shift = absl::ZeroDuration();  // what DueOrder adds to that
   std::string fifo_group = {};
@@ -77,6 +82,44 @@ struct Pending {
   bool without_set = false;
   bool without_wait = false;
   bool expires_first = false;  // before it is due, so it can only run without its ttl
+};
+
+// The tasks of full groups. They are sent last, in their order, so that other groups need not wait for them.
+class Aside {
+ public:
+  explicit Aside(const ImportSettings& settings) : settings_(settings) {}
+
+  void AddGroup(const std::string& queue, const std::string& group) { groups_.emplace(queue, group); }
+  // Takes the task if it must not pass one that is here.
+  bool Keeps(Pending& pending) {
+    if (groups_.empty()) return false;
+    const v1::NewTask& task = pending.saved.task;
+    const Name group(pending.saved.queue, task.group());
+    const Name key(pending.saved.queue, settings_.keep_replace_keys ? task.replace_key() : "");
+    if (!groups_.contains(group) && !keys_.contains(key)) return false;
+    groups_.insert(group);
+    if (!key.second.empty()) keys_.insert(key);
+    bytes_ += task.ByteSizeLong() + sizeof(Pending);
+    tasks_.emplace(pending.number, std::move(pending));
+    return true;
+  }
+  bool full() const { return bytes_ > kAsideBytesMax; }
+  const Pending* first() const { return tasks_.empty() ? nullptr : &tasks_.begin()->second; }
+  Pending TakeFirst() {
+    groups_.clear();
+    keys_.clear();
+    bytes_ = 0;
+    return std::move(tasks_.extract(tasks_.begin()).mapped());
+  }
+
+ private:
+  using Name = std::pair<std::string, std::string>;  // in a queue
+
+  const ImportSettings& settings_;
+  std::map<uint64_t, Pending> tasks_;  // by number
+  std::set<Name> groups_;
+  std::set<Name> keys_;
+  size_t bytes_ = 0;
 };
 
 // A queue that gets tasks.
@@ -138,15 +181,19 @@ class Importer {
         stopped_(stopped),
         progress_(console, "import", 0),
         warnings_(common.log),
-        client_(WithoutLog(OptionsOf(common))) {}
+        options_(WithoutLog(OptionsOf(common))),
+        client_(options_) {}
 
   // Returns the exit code.
   int Run(JsonObjects& input, Format format) {
     const absl::Status status = Import(input);
     progress_.Clear();
-    const uint64_t line = pending_.empty() ? input.line() : pending_.front().line;
-    PrintSummary(format, status.ok() ? 0 : line);
-    if (!status.ok()) return ReportStop(status, line);
+    const Pending next{.saved = {}, .line = input.line(), .number = read_ + 1};
+    const Pending& failed = pending_.empty() ? next : pending_.front();
+    const Pending* aside = aside_.first();
+    const Pending& first = aside != nullptr && aside->number < failed.number ? *aside : failed;
+    PrintSummary(format, status.ok() ? 0 : first.line);
+    if (!status.ok()) return ReportStop(status, failed, first);
     if (counted_ == 0) {
       progress_.Say("the input has no tasks");
       return kExitNothing;
@@ -159,23 +206,53 @@ class Importer {
     for (nlohmann::json object;;) {
       const absl::StatusOr<bool> more = input.Next(object);
       if (stopped_) return absl::CancelledError();
-      if (more.ok() && !*more) return Flush();
+      if (more.ok() && !*more) return FlushAll();
       absl::StatusOr<SavedTask> saved = more.ok() ? ReadSavedTask(object) : more.status();
       if (saved.ok() && !settings_.queue.empty()) saved->queue = settings_.queue;
       if (!saved.ok() || saved->queue != queue_) {
         if (absl::Status sent = Flush(); !sent.ok()) return sent;
         if (!saved.ok()) return saved.status();
-        queue_ = saved->queue;
-        queue_was_full_ = false;
+        ChooseQueue(saved->queue);
       }
       pending_bytes_ += saved->task.ByteSizeLong();
       const bool shows_fifo = saved->in_fifo_group && !std::exchange(targets_[queue_].had_fifo_groups, true);
-      pending_.push_back({.saved = *std::move(saved), .line = input.line()});
+      Pending read{.saved = *std::move(saved), .line = input.line(), .number = ++read_};
+      if (!aside_.Keeps(read)) pending_.push_back(std::move(read));
       if (shows_fifo) {  // before the tasks ahead of it are sent
         if (const absl::StatusOr<bool> fifo = HasFifoGroups(targets_[queue_]); !fifo.ok()) return fifo.status();
       }
       if (pending_.size() < kBatchTasksMax && pending_bytes_ < kBatchBytes && !input.Drained()) continue;
-      if (absl::Status sent = Flush(); !sent.ok()) return sent;
+      if (absl::Status sent = aside_.full() ? FlushAll() : Flush(); !sent.ok()) return sent;
+    }
+  }
+
+  void ChooseQueue(const std::string& queue) {
+    queue_ = queue;
+    queue_was_full_ = false;
+  }
+
+  // Also sends the tasks of full groups, and waits for room there.
+  absl::Status FlushAll() {
+    absl::Status status = Flush();
+    waits_for_groups_ = true;
+    while (status.ok() && aside_.first() != nullptr) {
+      ChooseQueue(aside_.first()->saved.queue);
+      queue_was_full_ = true;
+      pending_.push_back(aside_.TakeFirst());
+      status = Flush();
+    }
+    waits_for_groups_ = false;
+    queue_was_full_ = false;
+    return status;
+  }
+
+  // The group is that of one of the first `size` pending tasks. If the refusal names none of them, it is the first.
+  void SetAside(const std::string& group, size_t size) {
+    const auto sent = std::ranges::subrange(pending_.begin(), pending_.begin() + static_cast<std::ptrdiff_t>(size));
+    const bool named = std::ranges::any_of(sent, [&](const Pending& one) { return one.saved.task.group() == group; });
+    aside_.AddGroup(queue_, named ? group : pending_.front().saved.task.group());
+    for (Pending& pending : std::exchange(pending_, {})) {
+      if (!aside_.Keeps(pending)) pending_.push_back(std::move(pending));
     }
   }
 
@@ -189,6 +266,10 @@ class Importer {
       batch_tasks_ = status.ok() ? std::min(2 * batch_tasks_, kBatchTasksMax) : 1;
       if (status.ok()) continue;
       if (client::OutcomeUnknown(status) || absl::IsUnavailable(status)) return status;
+      if (const auto group = client::FullGroupOf(status); group.has_value() && !waits_for_groups_) {
+        SetAside(*group, size);
+        continue;
+      }
       if (client::ReasonOf(status) == "QUEUE_FULL") queue_was_full_ = true;
       if (size == 1) status = GetPast(status);
       if (size == 1 && !status.ok()) return DescribeForTask(status, pending_.front().saved.task.payload().size());
@@ -260,7 +341,7 @@ class Importer {
     std::vector<const Count*> answers;
     if (!request.tasks().empty()) {
       const absl::Time began = absl::Now();
-      const auto results = client_.EnqueueBatch(std::move(request));
+      const auto results = Enqueue(std::move(request));
       const absl::Duration took = absl::Now() - began;
       if (!results.ok()) return results.status();
       for (const absl::StatusOr<client::Enqueued>& result : *results) {
@@ -276,6 +357,14 @@ class Importer {
       CountFirst(pending_.front().skipped != nullptr ? pending_.front().skipped : answers.at(answer++));
     }
     return absl::OkStatus();
+  }
+
+  absl::StatusOr<std::vector<absl::StatusOr<client::Enqueued>>> Enqueue(v1::EnqueueBatchRequest request) {
+    const auto has_group = [](const v1::NewTask& task) { return !task.group().empty(); };
+    if (waits_for_groups_ || std::ranges::none_of(request.tasks(), has_group))
+      return client_.EnqueueBatch(std::move(request));
+    if (!eager_.has_value()) eager_.emplace(options_);
+    return eager_->Send(std::move(request));
   }
 
   // Deals with a refusal of the first pending task. Returns an error if the import has to stop.
@@ -304,8 +393,8 @@ class Importer {
     }
     if (!absl::IsAlreadyExists(refusal)) return refusal;
     if (!found.ok() && IsFollowUp(first.saved)) return CountUnreadFollowUp();
-    progress_.Say(absl::StrCat(Place(first.line), ": not added: queue ", queue_, " has a task ",
-                               first.saved.task.task_id(), " with another payload or other headers"));
+    progress_.Say(absl::StrCat(Place(first), ": not added: queue ", queue_, " has a task ", first.saved.task.task_id(),
+                               " with another payload or other headers"));
     CountFirst(&kConflicts);
     return absl::OkStatus();
   }
@@ -318,7 +407,7 @@ class Importer {
     request.set_task_id(first.saved.task.task_id());
     const auto ended = client_.WaitTask(std::move(request));
     if (!ended.ok()) return ended.status();
-    progress_.Say(absl::StrCat(Place(first.line), ": queue ", queue_, " already has the follow-up ",
+    progress_.Say(absl::StrCat(Place(first), ": queue ", queue_, " already has the follow-up ",
                                first.saved.task.task_id(), "; could not read it to compare the payloads"));
     CountFirst(ended->end() == v1::TASK_END_UNSPECIFIED ? &kAlreadyThere
                : ended->end() == v1::TASK_END_DEAD      ? &kAlreadyDead
@@ -338,9 +427,9 @@ class Importer {
     progress_.Update(++counted_, counts_[&kConflicts]);
   }
 
-  // Names the first task that is not counted. An array can have many on one line.
-  std::string Place(uint64_t line) const {
-    return absl::StrCat("line ", line, line > counted_ ? "" : absl::StrCat(", task ", counted_ + 1));
+  // An array can have many tasks on one line.
+  static std::string Place(const Pending& task) {
+    return absl::StrCat("line ", task.line, task.line >= task.number ? "" : absl::StrCat(", task ", task.number));
   }
 
   void PrintSummary(Format format, uint64_t stopped_at_line) {
@@ -355,12 +444,14 @@ class Importer {
     console_.out << (format == Format::kJson ? Print(json) + "\n" : text) << std::flush;
   }
 
-  int ReportStop(const absl::Status& status, uint64_t line) {
+  // `first` is the first task that is not counted.
+  int ReportStop(const absl::Status& status, const Pending& failed, const Pending& first) {
     const bool unknown = client::OutcomeUnknown(status);
     const bool signal = stopped_ && !unknown;
-    const int code = signal ? kExitStopped : Fail(console_, Place(line), status);
-    progress_.Say(absl::StrCat("stopped ", signal ? "by a signal " : "", "at ", Place(line), ": from there on, ",
-                               unknown ? "some tasks may have been added" : "nothing was added",
+    const int code = signal ? kExitStopped : Fail(console_, Place(failed), status);
+    const char* const rest = counted_ >= first.number ? "only some tasks were added" : "nothing was added";
+    progress_.Say(absl::StrCat("stopped ", signal ? "by a signal " : "", "at ", Place(first), ": from there on, ",
+                               unknown ? "some tasks may have been added" : rest,
                                "; to go on, import the whole input again, with --resume ", request_id_));
     return code;
   }
@@ -370,7 +461,11 @@ class Importer {
   const std::atomic<bool>& stopped_;
   Progress progress_;
   client::WarningLog warnings_;  // only for new tasks, because the summary explains the others
+  const client::Options options_;
   client::Client client_;
+  std::optional<EagerSender> eager_;
+  Aside aside_{settings_};
+  bool waits_for_groups_ = false;
   // Of all tasks, because batches are split and sent again.
   const std::string request_id_ = settings_.resume.empty() ? client::MakeRequestId() : settings_.resume;
   std::deque<Pending> pending_;
@@ -380,6 +475,7 @@ class Importer {
   bool queue_was_full_ = false;
   size_t batch_tasks_ = 1;
   std::map<const Count*, uint64_t> counts_;
+  uint64_t read_ = 0;
   uint64_t counted_ = 0;
 };
 

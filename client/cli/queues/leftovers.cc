@@ -125,6 +125,8 @@ void Leftovers::LimitsOfQueue(const v1::GroupSettings& own) {
   };
   if (own.has_rate()) note("--rate", own.rate().per_second(), all.rate().per_second());
   if (own.has_max_leased()) note("--max-leased", own.max_leased(), all.max_leased());
+  if (own.has_max_tasks())
+    note("--max-tasks", static_cast<double>(own.max_tasks()), static_cast<double>(all.max_tasks()));
   if (own.has_max_leased() && all.ordered_groups()) note("--ordered-groups", own.max_leased(), 1);
 }
 

@@ -45,11 +45,17 @@ std::string HistoryLine(const v1::QueueSettings& settings) {
   return absl::StrCat(absl::FormatDuration(kept), ", up to ", FormatSize(settings.keep_done_bytes()));
 }
 
-std::string LeasedLine(const v1::QueueSettings& settings) {
-  const uint32_t all = settings.max_leased();
-  const uint32_t each = settings.max_leased_per_group();
+std::string LimitsLine(uint64_t all, uint64_t each) {
   if (each == 0) return all == 0 ? "no limit" : absl::StrCat(all);
   return absl::StrCat(all == 0 ? "" : absl::StrCat(all, ", and "), each, " per group");
+}
+
+std::string TasksLine(const v1::QueueSettings& settings) {
+  return LimitsLine(settings.max_tasks(), settings.max_tasks_per_group());
+}
+
+std::string LeasedLine(const v1::QueueSettings& settings) {
+  return LimitsLine(settings.max_leased(), settings.max_leased_per_group());
 }
 
 constexpr SettingKey kQueueKeys[] = {
@@ -121,12 +127,16 @@ constexpr SettingKey kQueueKeys[] = {
      .field = "max_tasks",
      .type = KeyType::kCount,
      .help = "refuse new tasks while the queue has this many, dead letters aside; 0: no limit",
-     .line = {.number = 10, .label = "max tasks"}},
+     .line = {.number = 10, .label = "max tasks", .text = TasksLine}},
     {.name = "max_bytes",
      .field = "max_bytes",
      .type = KeyType::kSize,
      .help = "the same for their payloads and headers; 0: no limit",
      .line = {.number = 11, .label = "max bytes"}},
+    {.name = "max_tasks_per_group",
+     .field = "max_tasks_per_group",
+     .type = KeyType::kCount,
+     .help = "as --max-tasks, for each group; a full group refuses only its own tasks; 0: no limit"},
     {.name = "max_leased",
      .field = "max_leased",
      .type = KeyType::kCount,

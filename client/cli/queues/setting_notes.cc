@@ -46,6 +46,24 @@ void NoteSize(Console& console, const v1::QueueSettings& asked, const v1::GetQue
   note("--max-bytes", asked.max_bytes(), stats.bytes(), "byte");
 }
 
+uint64_t UnfinishedIn(const v1::GroupSummary& group) { return group.tasks() - group.dead(); }
+
+void NoteSizeOfGroups(client::Client& client, Console& console, const std::string& queue, uint64_t most) {
+  v1::ListGroupsRequest ask;
+  ask.set_queue(queue);
+  ask.set_max_groups(kPageSize);
+  const auto listed = client.ListGroups(std::move(ask));
+  if (!listed.ok()) return;
+  const auto is_over = [most](const v1::GroupSummary& group) {
+    return !group.settings().has_max_tasks() && UnfinishedIn(group) > most;
+  };
+  const auto number = static_cast<uint64_t>(std::count_if(listed->groups().begin(), listed->groups().end(), is_over));
+  if (number == 0) return;
+  const bool may_be_more = listed->total_groups() > kPageSize && listed->groups().rbegin()->tasks() > most;
+  Note(console, "--max-tasks-per-group removes nothing: new tasks are refused for ", may_be_more ? "at least " : "",
+       NumberOf(number, "group"), " with more, until enough have ended; to see which: fila group list ", queue);
+}
+
 // For delays and attempts that have begun, and for tasks that have ended.
 void NotePast(Console& console, const v1::QueueSettings& before, const v1::GetQueueStatsResponse& stats) {
   const v1::QueueSettings& now = stats.settings();
@@ -92,7 +110,8 @@ void NoteOwnSettings(client::Client& client, Console& console, const std::string
   const bool new_rate = now.rate_per_group().per_second() != before.rate_per_group().per_second() ||
                         now.rate_per_group().burst() != before.rate_per_group().burst();
   const bool new_limit = now.max_leased_per_group() != before.max_leased_per_group();
-  if (!new_rate && !new_limit) return;
+  const bool new_size = now.max_tasks_per_group() != before.max_tasks_per_group();
+  if (!new_rate && !new_limit && !new_size) return;
   v1::ListGroupsRequest ask;
   ask.set_queue(queue);
   ask.set_max_groups(kPageSize);
@@ -109,6 +128,7 @@ void NoteOwnSettings(client::Client& client, Console& console, const std::string
   };
   if (new_rate) note("--rate", &v1::GroupSettings::has_rate);
   if (new_limit) note("--max-leased", &v1::GroupSettings::has_max_leased);
+  if (new_size) note("--max-tasks", &v1::GroupSettings::has_max_tasks);
 }
 
 }  // namespace
@@ -128,6 +148,18 @@ void NoteResetBurst(Console& console, const RateOptions& options, const v1::Rate
     Note(console, options.rate, " also resets the burst, which was ", before.burst(), "; to keep it, add ",
          options.burst, " ", before.burst());
   }
+}
+
+void NoteGroupSize(const Common& common, Console& console, const std::string& queue, const std::string& group,
+                   uint64_t max_tasks) {
+  if (max_tasks == 0) return;
+  v1::ListGroupsRequest ask;
+  ask.set_queue(queue);
+  ask.set_group(group);
+  const auto listed = client::Client(OptionsForNotes(common)).ListGroups(std::move(ask));
+  if (!listed.ok() || listed->groups().empty() || UnfinishedIn(listed->groups(0)) <= max_tasks) return;
+  Note(console, "--max-tasks removes nothing: the group has ", NumberOf(UnfinishedIn(listed->groups(0)), "task"),
+       ", and refuses new tasks until enough have ended; to remove some, see fila task cancel --help");
 }
 
 absl::Duration LongestRetryDelay(const v1::QueueSettings& settings) {
@@ -169,6 +201,9 @@ void NoteUpdate(client::Client& client, Console& console, const v1::UpdateQueueR
   *stats->mutable_settings() = after;
   if (!request.apply_to_existing()) NoteExpiry(console, asked, before, *stats);
   NoteSize(console, asked, *stats);
+  if (const uint64_t most = asked.max_tasks_per_group(); most != 0 && UnfinishedIn(*stats) > most) {
+    NoteSizeOfGroups(client, console, request.queue(), most);
+  }
   if (!before) return;
   NotePast(console, *before, *stats);
   NoteRate(console, {}, asked.rate(), before->rate(), *stats);

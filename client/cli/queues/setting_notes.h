@@ -21,6 +21,10 @@ void NoteAdjusted(Console& console, const v1::QueueSettings& asked, const v1::Qu
 // Writes a note to stderr if a new rate has dropped the burst that was chosen before.
 void NoteResetBurst(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& before);
 
+// Writes a note to stderr if the group already has more tasks than its new max_tasks.
+void NoteGroupSize(const Common& common, Console& console, const std::string& queue, const std::string& group,
+                   uint64_t max_tasks);
+
 // The longest pause of the queue's backoff, without its jitter.
 absl::Duration LongestRetryDelay(const v1::QueueSettings& settings);
 

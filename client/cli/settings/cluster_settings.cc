@@ -1,5 +1,7 @@
 #include "client/cli/settings/cluster_settings.h"
 
+#include <algorithm>
+
 #include "client/cli/base/command.h"
 #include "client/cli/settings/keys.h"
 #include "fila/pages.h"
@@ -30,7 +32,8 @@ absl::StatusOr<std::map<std::string, v1::GroupSettings>> ReadOwnGroupSettings(cl
     if (absl::IsNotFound(page.status())) break;
     if (!page.ok()) return page.status();
     for (const v1::GroupSummary& group : page->groups()) {
-      if (group.settings().has_rate() || group.settings().has_max_leased()) all[group.group()] = group.settings();
+      const auto is_set = [&group](const SettingKey& key) { return !ValueOfKey(key, group.settings()).empty(); };
+      if (std::ranges::any_of(KeysOf(group.settings()), is_set)) all[group.group()] = group.settings();
     }
   }
   return all;

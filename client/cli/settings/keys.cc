@@ -33,6 +33,8 @@ constexpr SettingKey kGroupKeys[] = {
     {.name = "rate", .field = "rate.per_second", .type = KeyType::kRate, .zero_counts = true},
     {.name = "burst", .field = "rate.burst", .type = KeyType::kBurst},
     {.name = "max_leased", .field = "max_leased", .type = KeyType::kCount, .zero_counts = true},
+    {.name = "max_tasks", .field = "max_tasks", .type = KeyType::kCount, .zero_counts = true},
+    {.name = "weight", .field = "weight", .type = KeyType::kCount, .default_number = 1},
 };
 
 constexpr SettingKey kScheduleKeys[] = {

@@ -172,6 +172,47 @@ class Rows(Case):
         self.assertEqual(self.outbox.take(self.queue, 18), payloads)
         self.assertEqual(relay.log().count("QUEUE_FULL"), 1)
 
+    def test_a_full_group_holds_up_only_its_own_rows_and_keeps_their_order(self) -> None:
+        NODE.fila("queue", "create", self.queue, "--max-tasks-per-group", "50")
+        ana = "Ana's \\ \"ação\" $1"
+        self.outbox.sql("INSERT INTO fila_outbox (queue, payload, options) "
+                        "SELECT %s, i, jsonb_build_object('group', %s) FROM generate_series(0, 99999) AS i",
+                        self.queue, ana)
+        self.outbox.fill(3000, f"'{self.queue}'", "'other'", "jsonb_build_object('group', 'g' || i / 30)")
+        relay = self.outbox.relay()
+        self.outbox.drain(left=100_000 - 50)
+        for queue, options in (self.queue, {"group": "bob"}), (self.queue, None), (f"z-{self.queue}", {"group": ana}):
+            self.outbox.add(queue, "other", options)
+            self.outbox.drain(left=100_000 - 50)
+        self.assertEqual(wait_until("the status names it", lambda: self.outbox.status()["full_groups"]),
+                         [{"queue": self.queue, "group": ana, "waiting": 100_000 - 50}])
+        self.assertRegex(NODE.fila("outbox", "status", "--database", self.outbox.url),
+                         r"(?s)only full groups wait: The group .* is full.*full group +queue +waiting\nAna")
+        own = [payload for payload in self.outbox.take(self.queue, 3002 + 200) if payload != "other"]
+        self.assertEqual(own, numbers(len(own)))
+        self.assertEqual(relay.log().count("wait, and the others go on"), 1)
+        self.outbox.sql("DELETE FROM fila_outbox WHERE payload::int >= 5000")
+        NODE.fila("queue", "update", self.queue, "--max-tasks-per-group", "0")
+        self.outbox.drain()
+        self.assertEqual(self.outbox.added(self.queue), 3002 + 5000)
+
+    def test_many_full_groups_keep_their_order_also_with_a_late_commit(self) -> None:
+        NODE.fila("queue", "create", self.queue, "--max-tasks-per-group", "2")
+        late = self.outbox.transaction()
+        late.execute("INSERT INTO fila_outbox (queue, payload, options) VALUES (%s, '0 late', %s)",
+                     (self.queue, '{"group": "0"}'))
+        self.outbox.fill(600, f"'{self.queue}'", "i % 100 || ' ' || i / 100",
+                         "jsonb_build_object('group', '' || i % 100)")
+        self.outbox.add(self.queue, "bob 0", {"group": "bob"})
+        self.outbox.relay()
+        self.outbox.drain(left=400)
+        late.connection.commit()
+        self.outbox.add(self.queue, "0 last", {"group": "0"})
+        taken = [payload.split() for payload in self.outbox.take(self.queue, 603)]
+        for group in numbers(100):
+            self.assertEqual([word for own, word in taken if own == group and word.isdigit()], numbers(6), group)
+        self.assertLess(taken.index(["0", "late"]), taken.index(["0", "last"]))
+
     def test_a_row_that_can_never_fit_its_queue_is_refused(self) -> None:
         NODE.fila("queue", "create", self.queue, "--max-bytes", "3000")
         for payload in ("first", "x" * 3001, "y" * 3000, "last"):

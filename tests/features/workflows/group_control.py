@@ -105,7 +105,7 @@ class GroupControl(Case):
                "--burst-per-group", "3")
         c.fila("group", "update", "own", "vip", "--rate", "0")
         self.assertRegex(c.fila("group", "update", "own", "vip", "--max-leased", "5"),
-                         r"^rate +no limit\nmax leased +5\npaused +no\n$")
+                         r"^rate +no limit\nmax leased +5\nmax tasks +as the queue says\nweight +1\npaused +no\n$")
         c.fila("group", "pause", "own", "gone")
         c.fill("own", vip=9, ana=4, bob=1)
         self.assertEqual(by_group(c.lease("own")), {"vip": 5, "ana": 2, "bob": 1})

@@ -23,6 +23,7 @@ keep_done_bytes = "512MiB"
 dedup_window = "1h"
 max_tasks = 1000
 max_bytes = 123456
+max_tasks_per_group = 100
 max_leased = 7
 max_leased_per_group = 2
 rate = "1 per 7 seconds"
@@ -32,10 +33,15 @@ burst_per_group = 5
 [queues."mail.eu".groups."Zoë \\"Z\\" #1"]
 rate = 0
 max_leased = 0
+max_tasks = 0
 
 [queues."mail.eu".groups.ana]
 rate = "6 per hour"
 burst = 2
+
+[queues."mail.eu".groups.vip]
+max_tasks = 5000
+weight = 3
 
 [schedules.binary]
 every = "1d"

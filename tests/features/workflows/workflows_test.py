@@ -8,6 +8,7 @@ sys.path.append(f"{sys.path[0]}/../..")
 from changed_settings import ChangedSettings  # noqa: F401
 from debounce import Debounce  # noqa: F401
 from failures import Failures  # noqa: F401
+from full_groups import FullGroups  # noqa: F401
 from group_control import GroupControl  # noqa: F401
 from harness import main
 from history import Causes, History  # noqa: F401
