@@ -79,11 +79,15 @@ TEST_F(FullGroupTest, AGroupsOwnLimitReplacesThatOfItsQueue) {
   EXPECT_THAT(Exceptions(Add({Of("small", "4"), Of("small", "5")})), ElementsAre(kNoRoom));
 }
 
-TEST_F(FullGroupTest, OlderRulesIgnoreTheLimit) {
+class FullGroupUpgradeTest : public CustomerFixture {};
+
+TEST_F(FullGroupUpgradeTest, OlderRulesIgnoreTheLimitAndTheirTasksCountLater) {
   rules_version_ = kApplyVersionOfFullGroups - 1;
-  Run({Enqueue({"x"}, "old")});
-  Configure([](auto* settings) { settings->set_max_tasks_per_group(1); }, "old");
-  EXPECT_THAT(Exceptions(RunOne(Call({Of("a", "1"), Of("a", "2")}, "old"))), IsEmpty());
+  Add({Of("a", "1")});
+  Configure([](auto* settings) { settings->set_max_tasks_per_group(1); });
+  EXPECT_THAT(Exceptions(Add({Of("a", "2")})), IsEmpty());
+  rules_version_ = kApplyVersionOfFullGroups;
+  EXPECT_THAT(Exceptions(Add({Of("a", "3")})), ElementsAre(storage::v1::ENQUEUE_EXCEPTION_KIND_GROUP_FULL));
 }
 
 TEST_F(FullGroupTest, ADeadLetterHasNoPlaceAndAProducerNeedsOneToBringItBack) {
