@@ -1,7 +1,8 @@
 // The groups that were lately full. A relay reads past their rows, and now and then tries the first few again.
 // Pure, and not thread-safe.
 //
-// No index knows a row's group, so reading past rows costs the database time. A queue with such groups rests in between.
+// No index knows a row's group, so reading past rows costs the database time. A queue with such groups rests
+// between its reads.
 #ifndef FILA_CLIENT_CLI_OUTBOX_GROUP_HOLDS_H_
 #define FILA_CLIENT_CLI_OUTBOX_GROUP_HOLDS_H_
 

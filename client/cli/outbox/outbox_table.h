@@ -61,7 +61,8 @@ class OutboxTable {
     bool more = false;
     absl::Duration cost;  // for the database
   };
-  // Of its rows from `first_id` on, only the first `rows` are read. Those before it have committed late, and are read like any other.
+  // Of its rows from `first_id` on, only the first `rows` are read. Those before it have committed late, and
+  // are read like any other.
   struct HeldGroup {
     std::string name;
     std::string first_id;

@@ -59,7 +59,8 @@ void BatchPipeline::Pump(Lock& lock) {
 
 void BatchPipeline::Start(Batch batch) {
   const int tasks = batch.request.tasks_size();
-  // A batch that waits for a full group gives up its place. It says nothing about the cluster's load, and other groups need that place.
+  // A batch that waits for a full group gives up its place. It says nothing about the cluster's load, and other
+  // groups need that place.
   const auto has_place = std::make_shared<bool>(true);
   const auto leave_place = [this, has_place] {
     if (std::exchange(*has_place, false)) OnAnswer(/*ok=*/false);

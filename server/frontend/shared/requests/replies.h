@@ -22,7 +22,7 @@ class EnqueueAnswers {
   // `outcome` outlives this object.
   explicit EnqueueAnswers(const storage::v1::EnqueueOutcome& outcome);
 
-  // Fills in everything except the task's id. If the task was not added, returns the error. That can name the task's `group`.
+  // Fills in everything except the task's id. If the task was not added, returns the error, which can name `group`.
   std::optional<Error> Next(uint32_t position, v1::Receipt* receipt, std::string_view group = {});
 
  private:

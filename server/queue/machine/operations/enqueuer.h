@@ -106,7 +106,8 @@ class Enqueuer {
   uint64_t BytesOf(const EnqueueView& command, const TaskToAddView& task) const;
   // Whether a task of this size would not even fit into the empty queue.
   bool IsOversized(const CachedQueue& queue, uint64_t bytes) const;
-  // Why the queue does not take this new task, if so: it is paused, it or the task's group is full, or it has refused the task before, in a copy of the same command. `load` is what comes to the queue, this task included.
+  // Why the queue does not take this new task, if so: it is paused, it or the task's group is full, or it has
+  // refused the task before, in a copy of the same command. `load` is what comes to the queue, this task included.
   std::optional<storage::v1::EnqueueExceptionKind> WhyRefused(CachedQueue* queue, const EnqueueView& command,
                                                               const TaskToAddView& task, const Load& load);
   // Whether this task, which repeats `first`, is refused because its set would finish without it.

@@ -2,7 +2,7 @@
 //
 // A command that does not make a group larger is never refused, even if the group is over its limit. That can follow a
 // redrive or a lower limit. If the group's workers could then not replace a finished task with the next one, they
-// would wait for each other forever, and hold slots that other groups need.
+// would wait for each other forever.
 #ifndef FILA_SERVER_QUEUE_MACHINE_OPERATIONS_GROUP_ROOM_H_
 #define FILA_SERVER_QUEUE_MACHINE_OPERATIONS_GROUP_ROOM_H_
 
