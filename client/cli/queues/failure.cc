@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/table.h"
@@ -27,6 +28,8 @@ struct FailureSettings {
 
 // After errors in this many queues in a row, the cluster is probably down, and each further one would time out too.
 constexpr int kFailedQueuesInARowMax = 3;
+constexpr int kGroupsListedMax = 10;  // as in a node's answer
+constexpr int kGroupsInTableMax = 2;
 constexpr char kQueuesLeftOut[] = "some queues were left out, because there are too many or one can't be read";
 
 absl::StatusOr<v1::ListFailuresResponse> FailuresEverywhere(client::Client& client, const FailureSettings& settings,
@@ -36,15 +39,33 @@ absl::StatusOr<v1::ListFailuresResponse> FailuresEverywhere(client::Client& clie
   if (filter.has_ended_from()) *request.mutable_ended_from() = filter.ended_from();
   if (filter.has_ended_before()) *request.mutable_ended_before() = filter.ended_before();
   request.set_cause(filter.cause());
+  request.set_group(filter.group());
   request.set_max_causes(static_cast<uint32_t>(limit));
   request.set_max_tasks(settings.counted_max);
   return client.ListFailures(std::move(request));
+}
+
+template <typename Failed>
+uint64_t FailedTasks(const Failed& failed) {
+  return failed.dead() + failed.retrying();
+}
+
+void MergeGroups(const v1::Cause& cause, v1::Failure& failure) {
+  auto& groups = *failure.mutable_groups();
+  for (const v1::GroupFailures& part : cause.groups()) {
+    const auto known = std::ranges::find(groups, part.group(), &v1::GroupFailures::group);
+    (known == groups.end() ? groups.Add() : &*known)->MergeFrom(part);  // a cause has only one of the two counts
+  }
+  std::stable_sort(groups.begin(), groups.end(),
+                   [](const auto& one, const auto& other) { return FailedTasks(one) > FailedTasks(other); });
+  while (groups.size() > kGroupsListedMax) groups.RemoveLast();
 }
 
 // Adds all but the count.
 v1::Failure& MergeCause(const v1::Cause& cause, std::map<std::string, v1::Failure>& failures) {
   const auto [at, is_new] = failures.try_emplace(cause.kind());
   v1::Failure& failure = at->second;
+  MergeGroups(cause, failure);
   if (is_new || FromProto(cause.first_time()) < FromProto(failure.first_time())) {
     *failure.mutable_first_time() = cause.first_time();
   }
@@ -56,8 +77,6 @@ v1::Failure& MergeCause(const v1::Cause& cause, std::map<std::string, v1::Failur
   failure.set_example_reason(cause.example_reason());
   return failure;
 }
-
-uint64_t FailedTasks(const v1::Failure& failure) { return failure.dead() + failure.retrying(); }
 
 // What ListFailures would answer if this were the only queue.
 absl::StatusOr<v1::ListFailuresResponse> FailuresOfQueue(client::Client& client, const FailureSettings& settings,
@@ -101,10 +120,40 @@ std::string QueueAndMore(const std::string& queue, int64_t total) {
   return total > 1 ? absl::StrCat(queue, " and ", total - 1, " more") : queue;
 }
 
-// The hints repeat the queue and the span, so that they choose no other tasks than the list has.
+// Such as "acme (582), bolt (3), ...".
+std::string GroupsOfFailure(const v1::Failure& failure) {
+  if (failure.groups().empty()) return "-";
+  std::vector<std::string> parts;
+  uint64_t named = 0;
+  for (int i = 0; i < std::min(failure.groups_size(), kGroupsInTableMax); ++i) {
+    parts.push_back(absl::StrCat(failure.groups(i).group(), " (", FailedTasks(failure.groups(i)), ")"));
+    named += FailedTasks(failure.groups(i));
+  }
+  if (named < FailedTasks(failure)) parts.emplace_back("...");
+  return absl::StrJoin(parts, ", ");
+}
+
+// The groups have a column only if there are any.
+std::string FailureTable(const v1::ListFailuresResponse& listed) {
+  const bool grouped = std::ranges::any_of(listed.failures(), [](const auto& one) { return !one.groups().empty(); });
+  std::vector<std::vector<std::string>> rows = {{"cause", "retrying", "dead", "last failed", "queues"}};
+  if (grouped) rows.back().emplace_back("groups");
+  rows.back().emplace_back("example");
+  for (const v1::Failure& failure : listed.failures()) {
+    rows.push_back({failure.kind(), absl::StrCat(failure.retrying()), absl::StrCat(failure.dead()),
+                    TimeText(failure.last_time()),
+                    failure.queues().empty() ? "-" : QueueAndMore(failure.queues(0).queue(), failure.total_queues())});
+    if (grouped) rows.back().push_back(GroupsOfFailure(failure));
+    rows.back().push_back(failure.example_reason().empty() ? "-" : failure.example_reason());
+  }
+  return Table(std::move(rows));
+}
+
+// The hints repeat the queue, the group and the span, so that they choose no other tasks than the list has.
 void NoteRemedies(const v1::Failure& first, const TasksSettings& tasks, const Console& console) {
   std::string choice = first.kind();
   if (!tasks.queue.empty()) absl::StrAppend(&choice, " --queue ", tasks.queue);
+  if (!tasks.group.empty()) absl::StrAppend(&choice, " --group=", ShellWord(tasks.group));
   if (tasks.since.given()) absl::StrAppend(&choice, " --since ", ShellWord(tasks.since.text));
   if (tasks.until.given()) absl::StrAppend(&choice, " --until ", ShellWord(tasks.until.text));
   Note(console, "to see a task with the first cause: fila task get --queue ", first.example_queue(),
@@ -119,19 +168,14 @@ int RunFailureList(const Common& common, const FailureSettings& settings, Consol
   const auto listed = settings.tasks.queue.empty() ? FailuresEverywhere(client, settings, limit)
                                                    : FailuresOfQueue(client, settings, limit);
   if (!listed.ok()) return FailNamed(console, "failure list", listed.status());
-  std::vector<std::vector<std::string>> rows = {{"cause", "retrying", "dead", "last failed", "queues", "example"}};
   const uint64_t counted = listed->dead() + listed->retrying();
   uint64_t shown = 0;
   for (const v1::Failure& failure : listed->failures()) {
     if (common.format == Format::kJson) console.out << Print(ToJson(failure)) << '\n';
-    rows.push_back({failure.kind(), absl::StrCat(failure.retrying()), absl::StrCat(failure.dead()),
-                    TimeText(failure.last_time()),
-                    failure.queues().empty() ? "-" : QueueAndMore(failure.queues(0).queue(), failure.total_queues()),
-                    failure.example_reason().empty() ? "-" : failure.example_reason()});
     shown += FailedTasks(failure);
   }
   if (common.format == Format::kPeople)
-    console.out << (shown == 0 ? "no retries or dead letters found\n" : Table(rows));
+    console.out << (shown == 0 ? "no retries or dead letters found\n" : FailureTable(*listed));
   console.out.flush();
   if (shown < counted)
     Note(console, "not shown: ", NumberOf(counted - shown, "task"), " with other causes; see --limit");
@@ -270,6 +314,7 @@ void DeclareFailure(Command fila) {
        {failure.Add("list", "show the causes of retries and dead letters, the most frequent first", to, RunFailureList),
         fila.Add("failures", "the same as fila failure list", to, RunFailureList)}) {
     list.Queue("--queue,queue", to.tasks.queue, "only this queue [all]");
+    list.Text("--group", to.tasks.group, "only tasks of this group", NameProblem);
     DeclareSpan(list, to.tasks, "failed");
     list.Number("--limit", to.tasks.limit, "show at most this many causes [100, or 1000 with --json]", 1, kPageSize);
     list.Number("--max-tasks", to.counted_max, "stop counting after about this many tasks [100000]", 1, kCountMax);
@@ -280,6 +325,7 @@ void DeclareFailure(Command fila) {
     });
     command.Text("--cause,cause", to.tasks.cause, "the cause, from fila failure list", CauseKindProblem).Required();
     command.Queue("--queue", to.tasks.queue, "only this queue [all]");
+    command.Text("--group", to.tasks.group, "only tasks of this group", NameProblem);
     DeclareSpan(command, to.tasks, "failed");
     command.Flag("--dry-run", to.tasks.dry_run, "change nothing, only count");
   };

@@ -84,6 +84,15 @@ void RetriesRunWithoutScheduledTasks(Story& s) {
   s.Call("GetHealth").Counts("level", 1);
 }
 
+void FailuresAreListedForOneGroup(Story& s) {
+  s.Call("EnqueueBatch", "tasks { group: '$q' } tasks { group: '$q' } tasks { group: 'other' }");
+  for (int i = 0; i < 3; ++i) {
+    s.Call("Nack", StrCat(Take(s, 1).Leases(), "reject: true reason: 'no such account'")).Settled("results.status", 1);
+  }
+  s.Call("ListCauses").Is("causes.groups.dead", "2 1");
+  s.Call("ListFailures", "group: '$q'").Is("dead failures.groups.dead", "2 2");
+}
+
 void GroupsAreListedByName(Story& s) {
   s.Call("EnqueueBatch", "tasks { group: 'c' } tasks { group: 'c' } tasks { group: 'b' } tasks { group: 'a' }");
   const Reply first = s.Call("ListGroups", "by_name: true max_groups: 2").Is("groups.group", "a b");
@@ -97,6 +106,7 @@ std::vector<Step> HistorySteps() {
   return {{"EndedTasksAreKept", EndedTasksAreKept},
           {"CausesChooseWhatTheyShowed", CausesChooseWhatTheyShowed},
           {"RetriesRunWithoutScheduledTasks", RetriesRunWithoutScheduledTasks},
+          {"FailuresAreListedForOneGroup", FailuresAreListedForOneGroup},
           {"GroupsAreListedByName", GroupsAreListedByName}};
 }
 

@@ -62,10 +62,20 @@ class FailureCount {
     if (queue.dead > 0) turns_.push_back({number, Tasks::kDead});
   }
 
+  // No index has the failed tasks of a group. Its counts spare the search of other groups' tasks where it has none.
+  bool GroupMayHaveAny(const Turn& turn) {
+    if (query_.group().empty()) return true;
+    const storage::v1::GroupPage page = queues_.ListGroups(names_[turn.queue], query_.group());
+    if (page.groups().empty() || page.groups(0).group() != query_.group()) return false;
+    const storage::v1::GroupCounts& group = page.groups(0);
+    return !group.has_dead() || (turn.tasks == Tasks::kDead ? group.dead() : group.retrying()) > 0;
+  }
+
   void TakeTurn() {
     Turn turn = turns_.front();
     const uint32_t share = tasks_left_ / static_cast<uint32_t>(turns_.size());
     turns_.pop_front();
+    if (turn.from == 0 && !GroupMayHaveAny(turn)) return;
     storage::v1::TaskQuery query = query_;
     query.set_queue(names_[turn.queue]);
     query.set_from(turn.from);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/proto/proto_time.h"
@@ -32,11 +33,19 @@ struct CountedCause {
     *message->mutable_last_time() = ToProto(absl::FromUnixMicros(last_us));
     message->set_example_task_id(task_id);
     message->set_example_reason(reason);
+    for (const auto& [name, part] : LargestGroups()) {
+      auto* group = message->add_groups();
+      group->set_group(name);
+      group->set_dead(part.dead);
+      group->set_retrying(part.retrying);
+    }
   }
+  std::vector<std::pair<std::string, FailedCounts>> LargestGroups() const;
 
   uint64_t kind = 0;
   FailedCounts counts;
   std::map<uint32_t, FailedCounts> queues;
+  std::map<std::string, FailedCounts> groups;  // of very many, the small ones are dropped or counted too low
   int64_t first_us = 0;
   int64_t last_us = 0;
   // Of the task that failed last.
@@ -58,8 +67,12 @@ class CauseTally {
   std::vector<const CountedCause*> Largest(uint32_t causes_max) const;
 
  private:
+  // Drops at least half of the causes' groups: the smallest.
+  void DropSmallGroups();
+
   FailedCounts total_;
   std::map<uint64_t, CountedCause> causes_;
+  size_t groups_ = 0;  // of all causes
 };
 
 }  // namespace fila::api

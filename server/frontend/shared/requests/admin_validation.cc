@@ -179,6 +179,7 @@ Refusal PlanListFailures(const v1::ListFailuresRequest& request, const ApiSettin
   v1::TaskFilter filter;
   filter.add_states(v1::TASK_STATE_RETRYING);
   filter.set_cause(request.cause());
+  filter.set_group(request.group());
   *filter.mutable_ended_from() = request.ended_from();
   *filter.mutable_ended_before() = request.ended_before();
   if (Refusal refusal = CopyConditions(filter, Among::kUnfinished, query)) return refusal;
