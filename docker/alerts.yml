@@ -248,6 +248,15 @@ groups:
         annotations:
           summary: "queue {{ $labels.queue }} refuses some tasks, because they arrive faster than workers make room. Add workers, or raise its limits"
           runbook: "docs/operate/troubleshooting.md#an-enqueue-fails-or-hangs"
+      - alert: FilaGroupFull
+        expr: >-
+          max without (kind) (fila:queue_problem{kind="group_full"})
+          unless on (job, namespace, cluster, queue) fila:queue_problem{kind="refusing"}
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "a group of queue {{ $labels.queue }} is at or near its limit of tasks, beyond which it refuses new ones. Find it with fila status"
+          runbook: "docs/operate/troubleshooting.md#an-enqueue-fails-or-hangs"
       - alert: FilaQueueClosed
         expr: max without (kind) (fila:queue_problem{kind="paused_refusing"})
         for: 5m

@@ -18,7 +18,7 @@ struct Wording {
   v1::HealthLevel level;
   const char* title;  // @: the queues; #: the tasks of all of them, counted as `noun`
   const char* advice;
-  const char* command;  // @: the worst queue
+  const char* command;  // @: the worst queue. If that names a group, --group follows
   const char* noun = "task";
 };
 
@@ -38,12 +38,16 @@ constexpr Wording kWordings[] = {
     {Trouble::kSlow, "slow", v1::HEALTH_LEVEL_WARNING, "Workers can't keep up with @", "Add workers.", "queue stats @"},
     {Trouble::kScheduleStuck, "schedule_stuck", v1::HEALTH_LEVEL_WARNING, "A schedule adds no tasks to @", "",
      "schedule list"},
+    {Trouble::kGroupFailing, "group_failing", v1::HEALTH_LEVEL_WARNING, "Many tasks of one group have failed in @", "",
+     "failure list"},
     {Trouble::kFewFailing, "few_failing", v1::HEALTH_LEVEL_WARNING, "A task keeps failing in @", "", "failure list"},
     {Trouble::kDead, "dead", v1::HEALTH_LEVEL_WARNING, "# in @", "Fix the cause, then redrive.", "failure list",
      "dead letter"},
     {Trouble::kFewDead, "few_dead", v1::HEALTH_LEVEL_NOTE, "# in @", "", "failure list", "dead letter"},
     {Trouble::kRetrying, "retrying", v1::HEALTH_LEVEL_NOTE, "# to retry in @",
      "If the cause is fixed, you can run the retries now.", "task run --queue @ --retrying"},
+    {Trouble::kGroupFull, "group_full", v1::HEALTH_LEVEL_NOTE, "A group is full, or nearly, in @",
+     "At its limit, it refuses new tasks. Other groups go on.", "group list @"},
     {Trouble::kLimited, "limited", v1::HEALTH_LEVEL_NOTE, "A limit or pause holds back tasks in @", "", ""},
     {Trouble::kHeldBack, "held_back", v1::HEALTH_LEVEL_NOTE, "Held back: @", "", ""},
     {Trouble::kPaused, "paused", v1::HEALTH_LEVEL_NOTE, "Paused: @", "", ""},
@@ -59,7 +63,9 @@ v1::HealthProblem Summarize(const Wording& wording, const std::vector<v1::Affect
   std::ranges::stable_sort(ranked, std::greater(), &v1::AffectedQueue::tasks);
   const std::string& worst = ranked.front()->queue();
   const size_t others = queues.size() - 1;
-  const std::string where = others == 0 ? worst : absl::StrCat(worst, " and ", Counted(others, "more queue"));
+  const std::string& group = ranked.front()->group();
+  std::string where = group.empty() ? worst : absl::StrCat(worst, " (", GroupNamed(group), ")");
+  if (others > 0) absl::StrAppend(&where, " and ", Counted(others, "more queue"));
 
   v1::HealthProblem problem;
   problem.set_kind(wording.kind);
@@ -71,6 +77,12 @@ v1::HealthProblem Summarize(const Wording& wording, const std::vector<v1::Affect
   for (const absl::string_view word : absl::StrSplit(wording.command, ' ', absl::SkipEmpty())) {
     if (word == "--queue" && argument != worst) continue;
     problem.add_command(word == "@" ? argument : std::string(word));
+  }
+  if (group.starts_with('-')) {
+    problem.add_command("--group=" + group);
+  } else if (!group.empty()) {
+    problem.add_command("--group");
+    problem.add_command(group);
   }
   problem.set_total_queues(static_cast<uint32_t>(queues.size()));
   for (size_t i = 0; i < std::min(queues_max, ranked.size()); ++i) *problem.add_queues() = *ranked[i];
@@ -96,6 +108,7 @@ void Findings::Add(const std::string& queue, Finding finding) {
   affected.set_queue(queue);
   affected.set_tasks(finding.tasks);
   affected.set_text(std::move(finding.text));
+  affected.set_group(std::move(finding.group));
 }
 
 std::vector<v1::HealthProblem> Findings::Problems(size_t queues_max) const {

@@ -18,6 +18,8 @@ constexpr absl::Duration kRefusalShownMin = absl::Minutes(1);
 constexpr absl::Duration kLossShown = absl::Hours(24);
 constexpr uint64_t kManyDead = 1'000;
 constexpr uint64_t kFinishedPerDeadMin = 10;
+// Nodes don't count the successes of a group, so it takes many failed tasks to rule out bad luck.
+constexpr uint64_t kGroupFailuresMin = 100;
 constexpr absl::Duration kIdleWait = absl::Seconds(30);
 constexpr absl::Duration kLongWait = absl::Minutes(1);
 constexpr absl::Duration kVeryLongWait = absl::Minutes(10);
@@ -118,6 +120,17 @@ std::optional<Finding> JudgeRefusals(const QueueFacts& queue) {
   return Lately(drains ? Trouble::kPartlyRefusing : Trouble::kRefusing, intake.recent_bad(), "refused", since);
 }
 
+// Nodes don't count what a group refuses, so this goes by its size.
+std::optional<Finding> JudgeFullGroup(const QueueFacts& queue) {
+  if (OpenTasks(queue.stats) == 0) return std::nullopt;
+  const FullGroup group = queue.full_group();
+  if (group.name.empty()) return std::nullopt;
+  return Finding{Trouble::kGroupFull, group.tasks,
+                 absl::StrCat("The ", GroupNamed(group.name), " has ", Counted(group.tasks, "task"),
+                              ", and a limit of ", Counted(group.limit, "task"), "."),
+                 group.name};
+}
+
 std::optional<Finding> JudgeExpiries(const QueueFacts& queue) {
   const Trend& expiries = queue.activity.expiries;
   const absl::Duration since = queue.now - expiries.bad_at();
@@ -137,50 +150,73 @@ bool WorkersHang(const QueueFacts& queue) {
   return stats.leased > 1 && queue.activity.totals.acked >= kRunsKnownMin && StillFor(queue) > kPrefetchedWait;
 }
 
-// A batch that will soon be done is no problem.
-bool IsFallingBehind(const QueueFacts& queue) {
-  if (WaitOf(queue) > kVeryLongWait) return true;
+// Whether workers are too slow for so many tasks, which have waited so long. A batch that will soon be done is no
+// problem.
+bool IsFallingBehind(const QueueFacts& queue, uint64_t tasks, absl::Duration wait) {
+  if (wait > kVeryLongWait) return true;
   const double drained_soon = queue.activity.drain.PerSecond(queue.now) * absl::ToDoubleSeconds(kVeryLongWait);
-  return std::min(WaitOf(queue), queue.watched) > kLongWait && drained_soon < static_cast<double>(queue.stats.ready);
+  return std::min(wait, queue.watched) > kLongWait && drained_soon < static_cast<double>(tasks);
 }
 
-bool IsHoldOfGroup(const storage::v1::Hold& hold) {
-  return hold.kind() == storage::v1::Hold::KIND_GROUP_PAUSE || hold.kind() == storage::v1::Hold::KIND_GROUP_SNOOZE ||
-         hold.kind() == storage::v1::Hold::KIND_GROUP_ORDER;
-}
-
-// The long wait of a task that is held back says nothing about the workers.
-std::optional<Trouble> WhyHeld(const QueueFacts& queue) {
-  const api::QueueStats& stats = queue.stats;
-  if (DeliverableTasks(stats) >= stats.ready) return std::nullopt;
-  const std::optional<storage::v1::TaskDetails> oldest = queue.oldest_task();
-  if (!oldest.has_value()) return stats.demand == 0 ? Trouble::kHeldBack : Trouble::kLimited;
-  if (std::ranges::any_of(oldest->holds(), IsHoldOfGroup)) return Trouble::kHeldBack;
-  // A limit has room for a moment whenever a task ends, and a rate whenever it has earned a delivery.
-  const bool has_room = DeliverableTasks(stats) > stats.leased && stats.leased > 0 && stats.demand_now == stats.demand;
-  if (oldest->holds().empty() && has_room) return std::nullopt;
-  return Trouble::kLimited;
-}
-
-std::optional<Finding> JudgeWaits(const QueueFacts& queue) {
-  const api::QueueStats& stats = queue.stats;
-  if (stats.settings.deliveries_paused()) return std::nullopt;
-  const auto waiting = [&](Trouble trouble) {
-    return Finding{trouble, stats.ready,
-                   absl::StrCat(Counted(stats.ready, "task"), " ready, the oldest for ", Lasting(WaitOf(queue)), ".")};
-  };
-  if (queue.workers == 0U && stats.demand > stats.leased) return waiting(Trouble::kNoWorker);
-  if (WorkersHang(queue)) {
-    return Finding{Trouble::kStalled, stats.ready + stats.leased,
-                   absl::StrCat("Workers hold ", Counted(stats.leased, "task"), ", and have finished none for ",
-                                Lasting(StillFor(queue)), ".")};
+// Whether the group would deliver nothing, however many workers there were.
+bool StopsGroup(const storage::v1::Hold& hold) {
+  if (hold.kind() == storage::v1::Hold::KIND_GROUP_ORDER) {
+    return !hold.holders().empty() && hold.holders(0).state() == storage::v1::TASK_STATE_DELAYED;
   }
-  if (WaitOf(queue) <= kIdleWait) return std::nullopt;
+  return hold.kind() == storage::v1::Hold::KIND_GROUP_PAUSE || hold.kind() == storage::v1::Hold::KIND_GROUP_SNOOZE;
+}
+
+bool WaitsForItsGroup(const storage::v1::Hold& hold) {
+  return StopsGroup(hold) || hold.kind() == storage::v1::Hold::KIND_GROUP_ORDER;
+}
+
+Finding Waiting(const QueueFacts& queue, Trouble trouble) {
+  const uint64_t ready = queue.stats.ready;
+  return {trouble, ready, absl::StrCat(Counted(ready, "task"), " ready, the oldest for ", Lasting(WaitOf(queue)), ".")};
+}
+
+// For a queue that can't deliver all its ready tasks at once. Its limits are to blame only while the workers take all
+// that they let out. Otherwise a higher limit would change nothing, and more workers would.
+std::vector<Finding> JudgeHeldTasks(const QueueFacts& queue) {
+  const api::QueueStats& stats = queue.stats;
+  const std::optional<storage::v1::TaskDetails> oldest = queue.oldest_task();
+  const absl::Duration behind = std::min({queue.behind_for, queue.watched, WaitOf(queue)});
+  if (behind <= kIdleWait) {
+    if (!oldest.has_value()) return {Waiting(queue, stats.demand == 0 ? Trouble::kHeldBack : Trouble::kLimited)};
+    // The next task of an ordered group has no hold in the moment before its delivery.
+    const bool by_group = oldest->holds().empty() ? stats.settings.ordered_groups()
+                                                  : std::ranges::any_of(oldest->holds(), WaitsForItsGroup);
+    return {Waiting(queue, by_group ? Trouble::kHeldBack : Trouble::kLimited)};
+  }
+  if (!oldest.has_value() || std::ranges::none_of(oldest->holds(), StopsGroup)) {
+    if (!IsFallingBehind(queue, stats.ready, behind)) return {};
+    return {Waiting(queue, Trouble::kSlow)};
+  }
+  // The queue's backlog and wait are those of a stopped group, so they say nothing about the workers.
+  std::vector<Finding> found = {Waiting(queue, Trouble::kHeldBack)};
+  if (const uint64_t free = Less(stats.demand, stats.leased); IsFallingBehind(queue, free, behind)) {
+    found.push_back(
+        {Trouble::kSlow, free,
+         absl::StrCat(Counted(free, "task"), " could run, and workers have been behind for ", Lasting(behind), ".")});
+  }
+  return found;
+}
+
+std::vector<Finding> JudgeWaits(const QueueFacts& queue) {
+  const api::QueueStats& stats = queue.stats;
+  if (stats.settings.deliveries_paused()) return {};
+  if (queue.workers == 0U && stats.demand > stats.leased) return {Waiting(queue, Trouble::kNoWorker)};
+  if (WorkersHang(queue)) {
+    return {{Trouble::kStalled, stats.ready + stats.leased,
+             absl::StrCat("Workers hold ", Counted(stats.leased, "task"), ", and have finished none for ",
+                          Lasting(StillFor(queue)), ".")}};
+  }
+  if (WaitOf(queue) <= kIdleWait) return {};
   const uint64_t deliverable = DeliverableTasks(stats);
-  if (deliverable > 0 && stats.leased == 0 && StillFor(queue) > kIdleWait) return waiting(Trouble::kStalled);
-  if (const std::optional<Trouble> held = WhyHeld(queue)) return waiting(*held);
-  if (IsFallingBehind(queue)) return waiting(Trouble::kSlow);
-  return std::nullopt;
+  if (deliverable > 0 && stats.leased == 0 && StillFor(queue) > kIdleWait) return {Waiting(queue, Trouble::kStalled)};
+  if (deliverable < stats.ready) return JudgeHeldTasks(queue);
+  if (IsFallingBehind(queue, stats.ready, WaitOf(queue))) return {Waiting(queue, Trouble::kSlow)};
+  return {};
 }
 
 std::optional<Finding> JudgeDead(const QueueFacts& queue) {
@@ -204,14 +240,63 @@ std::optional<Finding> JudgePause(const QueueFacts& queue) {
   return std::nullopt;
 }
 
+std::string FailuresOfGroup(const FailingGroup& group) {
+  const std::string retries = group.retrying == 0 ? "" : Counted(group.retrying, "task") + " to retry";
+  const std::string dead = group.dead == 0 ? "" : Counted(group.dead, "dead letter");
+  return absl::StrCat("The ", GroupNamed(group.name), " has ", retries, retries.empty() || dead.empty() ? "" : " and ",
+                      dead, ".");
+}
+
+// Whether the finding is about failed tasks, and the group has most of them.
+bool HasMostOf(const Finding& finding, const FailingGroup& group, const QueueFacts& queue) {
+  const uint64_t retries = RetriesOf(queue);
+  switch (finding.trouble) {
+    case Trouble::kFailing:
+    case Trouble::kFewFailing:
+      // Of the dead letters, these count only the newest. The other groups' may be those.
+      return 2 * (group.retrying + Less(Less(finding.tasks, retries), Less(queue.stats.dead, group.dead))) >
+             finding.tasks;
+    case Trouble::kRetrying:
+      return 2 * group.retrying > finding.tasks;
+    case Trouble::kDead:
+    case Trouble::kFewDead:
+      return 2 * group.dead > finding.tasks;
+    default:
+      return false;
+  }
+}
+
+// Names the group in the findings that are mostly about it. The successes of the others can hide that one group fails,
+// so that is a finding of its own.
+void JudgeFailingGroup(const QueueFacts& queue, std::vector<Finding>* found) {
+  const uint64_t failed = queue.stats.retrying.value_or(0) + queue.stats.dead;
+  if (failed == 0) return;
+  const FailingGroup group = queue.failing_group();
+  if (group.name.empty()) return;
+  bool warned = false;
+  for (Finding& finding : *found) {
+    if (HasMostOf(finding, group, queue)) {
+      finding.group = group.name;
+      absl::StrAppend(&finding.text, " ", FailuresOfGroup(group));
+    }
+    warned |= finding.trouble == Trouble::kFailing || (finding.trouble == Trouble::kDead && !finding.group.empty());
+  }
+  const bool retries_count = !queue.stats.settings.deliveries_paused() && !AreOnSecondTry(queue);
+  const uint64_t tasks = retries_count ? group.tasks() : group.dead;
+  if (warned || tasks < kGroupFailuresMin) return;
+  if (!IsLargeShare(static_cast<double>(tasks), static_cast<double>(Less(failed, tasks)))) return;
+  found->push_back({Trouble::kGroupFailing, group.tasks(), FailuresOfGroup(group), group.name});
+}
+
 }  // namespace
 
 std::vector<Finding> JudgeQueue(const QueueFacts& queue) {
-  std::vector<Finding> found;
-  if (queue.stats.settings.temporary()) return found;
-  for (const auto rule : {JudgeFailures, JudgeRefusals, JudgeExpiries, JudgeWaits, JudgeDead, JudgePause}) {
+  if (queue.stats.settings.temporary()) return {};
+  std::vector<Finding> found = JudgeWaits(queue);
+  for (const auto rule : {JudgeFailures, JudgeRefusals, JudgeFullGroup, JudgeExpiries, JudgeDead, JudgePause}) {
     if (std::optional<Finding> finding = rule(queue)) found.push_back(*std::move(finding));
   }
+  JudgeFailingGroup(queue, &found);
   std::ranges::sort(found, {}, &Finding::trouble);
   return found;
 }

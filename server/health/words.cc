@@ -19,4 +19,6 @@ std::string Lasting(absl::Duration time) {
   return time < absl::Hours(48) ? Counted(seconds / 3'600, "hour") : Counted(seconds / 86'400, "day");
 }
 
+std::string GroupNamed(const std::string& name) { return absl::StrCat("group \"", name, "\""); }
+
 }  // namespace fila::health

@@ -19,5 +19,5 @@ fila_layer(NAME fila_queue
     views/blockers.cc views/cause.cc views/clock_views.cc views/delivery_view.cc views/demand.cc views/failed_tasks.cc
     views/group_views.cc views/history_views.cc views/lease_views.cc views/outline_view.cc views/ready_times.cc
     views/ready_times_cache.cc views/revocation_views.cc views/stall_views.cc views/task_details.cc views/task_views.cc
-    views/views.cc views/wait_causes.cc
+    views/group_search.cc views/views.cc views/wait_causes.cc
   LINK fila_server_common fila_messages absl::flat_hash_map absl::int128 absl::node_hash_map)

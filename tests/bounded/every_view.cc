@@ -6,6 +6,7 @@
 #include "server/queue/rows/lookup.h"
 #include "server/queue/views/clock_views.h"
 #include "server/queue/views/demand.h"
+#include "server/queue/views/group_search.h"
 #include "server/queue/views/group_views.h"
 #include "server/queue/views/lease_views.h"
 #include "server/queue/views/outline_view.h"
@@ -53,6 +54,9 @@ void RunViews(CountedMachine* machine) {
   machine->View("view of a task", [](const Table& table) { ReadTask(table, "q", Numbered(0)); });
   machine->View("view of an outline", [](const Table& table) { ReadOutline(table, "q", Numbered(0)); });
   machine->View("view of groups", [&](const Table& table) { ReadGroups(table, machine->lease_index(), "q", ""); });
+  machine->View("view of a failing group",
+                [&](const Table& table) { FindFailingGroup(table, machine->lease_index(), "q"); });
+  machine->View("view of a full group", [&](const Table& table) { FindFullGroup(table, machine->lease_index(), "q"); });
   machine->View("view of leases", [](const Table& table) { ReadLeases(table, "", ""); });
   machine->View("view of holders", [&](const Table& table) { ReadHolders(table, machine->lease_index(), ""); });
   machine->View("view of leased stalls",

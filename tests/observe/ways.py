@@ -210,6 +210,16 @@ def overflowing(stage: Stage) -> Steps:
         yield
 
 
+@Way("A group stays at its limit of tasks")
+def full_group(stage: Stage) -> Steps:
+    stage.create("--max-tasks-per-group", "10", "--max-tasks", "1000")
+    stage.add(10, group="ana", delay="86400s")
+    for _ in other_work(stage):
+        for _ in range(30):
+            stage.add_in_vain("QUEUE_FULL", group="ana")
+        yield
+
+
 def await_refusal(stage: Stage) -> None:
     """The leader's next try is an entry in the log."""
     before = stage.call("schedules")["index"]
@@ -289,6 +299,52 @@ def backlog_in_a_further_queue(stage: Stage) -> Steps:
         stage.send("ack", held)
 
 
+def too_few_workers(stage: Stage) -> Steps:
+    """Two slots for a growing backlog of three customers."""
+    while True:
+        for group in "bob", "eve", "zoe":
+            stage.add(10, group=group)
+        held = stage.take(2)
+        yield
+        stage.send("ack", held)
+
+
+def short_of_a_limit(name: str, *options: str) -> None:
+    def story(stage: Stage) -> Steps:
+        stage.create(*options)
+        yield from too_few_workers(stage)
+    story.__name__ = f"short_of_{name}"
+    Way("Workers can't keep up, and stay below the queue's limits")(story)
+
+
+short_of_a_limit("a_rate", "--rate", "100")
+short_of_a_limit("a_rate_that_each_dequeue_uses_up", "--rate", "1", "--burst", "2")
+short_of_a_limit("a_rate_per_group", "--rate-per-group", "5")
+short_of_a_limit("max_leased", "--max-leased", "3")
+short_of_a_limit("max_leased_per_group", "--max-leased-per-group", "1")
+short_of_a_limit("ordered_groups", "--ordered-groups", "yes")
+
+
+@Way("Workers can't keep up, and stay below the queue's limits")
+def short_of_a_groups_own_rate(stage: Stage) -> Steps:
+    stage.fila("group", "update", QUEUE, "bob", "--rate", "5")
+    yield from too_few_workers(stage)
+
+
+@Way("Workers can't keep up, while one group is paused or limited")
+def short_beside_a_paused_group(stage: Stage) -> Steps:
+    stage.add(10, group="ana")
+    stage.fila("group", "pause", QUEUE, "ana")
+    yield from too_few_workers(stage)
+
+
+@Way("Workers can't keep up, while one group is paused or limited")
+def short_beside_a_limited_group(stage: Stage) -> Steps:
+    stage.add(10, group="ana")
+    stage.fila("group", "update", QUEUE, "ana", "--rate", "1/h")
+    yield from too_few_workers(stage)
+
+
 @Way("Workers keep stopping and starting, and fall behind")
 def workers_come_and_go(stage: Stage) -> Steps:
     stage.add(200)
@@ -313,6 +369,16 @@ def batches_outgrow_a_rate(stage: Stage) -> Steps:
 def rate_too_low(stage: Stage) -> Steps:
     stage.create("--rate", "10/h")
     yield from other_work(stage)
+
+
+@Way("A backlog keeps growing behind a rate or concurrency limit")
+def limit_per_group_too_low(stage: Stage) -> Steps:
+    stage.create("--max-leased-per-group", "2", "--rate", "100")
+    while True:
+        stage.add(20, group="ana")
+        held = stage.take()
+        yield
+        stage.send("ack", held)
 
 
 @Way("Workers take tasks, and always return them unstarted")

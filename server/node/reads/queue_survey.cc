@@ -19,6 +19,8 @@ namespace {
 constexpr uint32_t kItemsPerReadMax = 100;
 constexpr int kSchedulePagesMax = 100;
 constexpr int kLookupsMax = 100;  // of each kind, in one survey
+// Queues with fewer failed tasks have their own lookups, so that they can't use up those of the others.
+constexpr uint64_t kManyFailedMin = 100;
 constexpr absl::Duration kFindingsShared = absl::Seconds(2);
 
 // The further reads that a few queues and schedules need. Beyond kLookupsMax, the rules do without.
@@ -41,6 +43,13 @@ class SurveyLookups {
     return std::move(page->oldest);
   }
 
+  FailingGroup FailingGroupOf(const api::QueueStats& queue) {
+    int& searches = queue.retrying.value_or(0) + queue.dead >= kManyFailedMin ? of_many_failed_ : of_few_failed_;
+    return SearchGroups(&StoreReads::FindFailingGroup, queue.queue, &searches);
+  }
+
+  FullGroup FullGroupOf(const std::string& queue) { return SearchGroups(&StoreReads::FindFullGroup, queue, &of_full_); }
+
   // In a paused queue, that is on purpose and does not count.
   bool IsOpen(const std::string& queue, const std::string& task_id) {
     if (++runs_ > kLookupsMax) return false;
@@ -53,6 +62,16 @@ class SurveyLookups {
   }
 
  private:
+  // A queue without groups takes no search, so it does not count.
+  template <typename Group>
+  Group SearchGroups(absl::StatusOr<std::optional<Group>> (StoreReads::*search)(const std::string&),
+                     const std::string& queue, int* searches) {
+    if (*searches == kLookupsMax) return {};
+    std::optional<Group> group = (reads_.*search)(queue).value_or(Group());
+    if (group.has_value()) ++*searches;
+    return std::move(group).value_or(Group());
+  }
+
   std::optional<storage::v1::TaskDetails> First(const std::string& queue, storage::v1::TaskQuery query) {
     query.set_queue(queue);
     query.set_max_tasks(1);
@@ -65,6 +84,9 @@ class SurveyLookups {
   int retries_ = 0;
   int oldest_ = 0;
   int runs_ = 0;
+  int of_many_failed_ = 0;
+  int of_few_failed_ = 0;
+  int of_full_ = 0;
 };
 
 void JudgeSchedules(StoreReads& reads, SurveyLookups& lookups, absl::Time wall_time, health::Findings* findings) {
@@ -117,6 +139,15 @@ QueueSurvey::QueueSurvey(StoreReads* reads, std::function<absl::Time()> cluster_
 void QueueSurvey::Count(const queue::Hints& hints, absl::Time time) {
   times_.Add(hints.times);
   activities_.Add(hints.events, hints.times, time);
+  for (const queue::ReadyCount& count : hints.ready) {
+    const absl::Time next = count.next_us == 0 ? absl::InfiniteFuture() : absl::FromUnixMicros(count.next_us);
+    uptakes_.Add(count.queue, {.tasks = count.ready, .backlog = count.backlog, .next = next}, time);
+  }
+}
+
+void QueueSurvey::OnStateReplaced() {
+  activities_.ForgetTrends();
+  uptakes_.Forget();
 }
 
 metrics::QueuesReading QueueSurvey::Read(const metrics::WorkersOf& workers_of) {
@@ -173,8 +204,11 @@ metrics::QueuesReading QueueSurvey::Walk(const metrics::WorkersOf& workers_of, h
                        .workers = workers,
                        .now = now,
                        .watched = watched,
+                       .behind_for = uptakes_.Look(queue, now),
                        .failures_of_a_retry = [&] { return lookups.FailuresOfARetry(queue.queue); },
-                       .oldest_task = [&] { return lookups.OldestTask(queue.queue); }});
+                       .oldest_task = [&] { return lookups.OldestTask(queue.queue); },
+                       .failing_group = [&] { return lookups.FailingGroupOf(queue); },
+                       .full_group = [&] { return lookups.FullGroupOf(queue.queue); }});
     }
     wall_time = absl::FromUnixMicros(page->cluster_time_us);
     from = std::move(page->next);

@@ -9,6 +9,7 @@
 #include "absl/time/time.h"
 #include "server/health/activity_book.h"
 #include "server/health/findings.h"
+#include "server/health/uptake.h"
 #include "server/metrics/reading.h"
 #include "server/metrics/task_times.h"
 #include "server/node/reads/store_reads.h"
@@ -24,7 +25,7 @@ class QueueSurvey {
 
   // `time` is that of the entries, so those that a node catches up on are not news.
   void Count(const queue::Hints& hints, absl::Time time);
-  void OnStateReplaced() { activities_.ForgetTrends(); }
+  void OnStateReplaced();
 
   // Has problems only with `workers_of`, and if the node is ready.
   metrics::QueuesReading Read(const metrics::WorkersOf& workers_of);
@@ -41,6 +42,7 @@ class QueueSurvey {
   const absl::Time started_at_;  // monotonic
   metrics::TaskTimes times_;
   health::ActivityBook activities_;
+  health::UptakeBook uptakes_;
 
   std::mutex judging_;  // guards the rest
   std::shared_ptr<const health::Findings> findings_;

@@ -17,6 +17,7 @@
 #include "server/queue/rows/lookup.h"
 #include "server/queue/rows/meter.h"
 #include "server/queue/views/demand.h"
+#include "server/queue/views/group_search.h"
 #include "server/queue/views/group_views.h"
 #include "server/queue/views/lease_views.h"
 #include "server/queue/views/outline_view.h"
@@ -241,6 +242,17 @@ class ViewReads final : public StoreReads {
     return Read("ticks", [&](const ViewedState& state) {
       return queue::ReadDueSchedules(state.table, until_us, schedules_max);
     });
+  }
+
+  absl::StatusOr<std::optional<FailingGroup>> FindFailingGroup(const std::string& queue) override {
+    return Read("groups", [&](const ViewedState& state) {
+      return queue::FindFailingGroup(state.table, state.lease_index, queue);
+    });
+  }
+
+  absl::StatusOr<std::optional<FullGroup>> FindFullGroup(const std::string& queue) override {
+    return Read("groups",
+                [&](const ViewedState& state) { return queue::FindFullGroup(state.table, state.lease_index, queue); });
   }
 
   absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) override {

@@ -5,9 +5,11 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "server/common/tasks/notable_groups.h"
 #include "server/frontend/shared/requests/local_reads.h"
 #include "server/node/base/wall_time.h"
 #include "server/store/store.h"
@@ -31,6 +33,9 @@ class StoreReads : public api::LocalReads {
                                                             WithDemand demand) = 0;
   // As queue::ReadDueSchedules.
   virtual absl::StatusOr<storage::v1::SchedulePage> DueSchedules(int64_t until_us, int schedules_max) = 0;
+  // As in server/queue/views/group_search.h.
+  virtual absl::StatusOr<std::optional<FailingGroup>> FindFailingGroup(const std::string& queue) = 0;
+  virtual absl::StatusOr<std::optional<FullGroup>> FindFullGroup(const std::string& queue) = 0;
 };
 
 }  // namespace fila::node

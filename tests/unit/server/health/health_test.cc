@@ -90,18 +90,40 @@ struct Story {
       s.stats.demand_now = demand_now;
     });
   }
+  Story Behind(absl::Duration time) const {
+    return With([&](Story& s) { s.behind_for = time; });
+  }
+  Story OfGroup(uint64_t retrying, uint64_t dead, const std::string& name = "acme") const {
+    return With([&](Story& s) { s.failing = {name, retrying, dead}; });
+  }
   Story Workers(std::optional<uint32_t> n) const {
     return With([&](Story& s) { s.workers = n; });
   }
 
   QueueFacts Facts() const {
-    return {stats, activity, workers, now, now - started, [this] { return failures; }, [this] { return oldest; }};
+    return {stats,
+            activity,
+            workers,
+            now,
+            now - started,
+            behind_for,
+            [this] { return failures; },
+            [this] { return oldest; },
+            [this] { return failing; },
+            [this] { return full; }};
   }
-  std::string Kinds() const {
+  std::vector<v1::HealthProblem> Problems() const {
     Findings findings;
     findings.Judge(Facts());
+    return findings.Problems(1);
+  }
+  // Such as "failing dead:acme".
+  std::string Kinds() const {
     std::string kinds;
-    for (const auto& problem : findings.Problems(1)) absl::StrAppend(&kinds, kinds.empty() ? "" : " ", problem.kind());
+    for (const v1::HealthProblem& problem : Problems()) {
+      const std::string& group = problem.queues(0).group();
+      absl::StrAppend(&kinds, kinds.empty() ? "" : " ", problem.kind(), group.empty() ? "" : ":", group);
+    }
     return kinds;
   }
 
@@ -110,6 +132,9 @@ struct Story {
   storage::v1::TaskDetails oldest;
   std::optional<uint32_t> workers = 1;
   uint32_t failures = 1;
+  FailingGroup failing;
+  FullGroup full;
+  absl::Duration behind_for;
   absl::Time now = kStart;
   absl::Time started = kStart - Hours(1);
 };
@@ -256,13 +281,66 @@ TEST(QueueHealth, WorkersAreBlamedOnlyForTasksThatTheyCouldTake) {
       {"workers hang with all tasks", Busy().Waiting(0, Seconds(0), 8).Later(Hours(2)), "stalled"},
       {"a backlog stays", backlog, "slow"},
       {"a backlog drains", backlog.Leased(2'000), ""},
-      {"many free groups", backlog.Held(Hold::KIND_UNSPECIFIED, 900, 900), "slow"},
+      {"many free groups", backlog.Held(Hold::KIND_UNSPECIFIED, 900, 900).Behind(Minutes(2)), "slow"},
       {"a rate with a little credit", backlog.Held(Hold::KIND_UNSPECIFIED, 900, 30), "limited"},
       {"a slow rate", waiting.Held(Hold::KIND_GROUP_RATE, 3, 0), "limited"},
       {"a paused group", waiting.Held(Hold::KIND_GROUP_PAUSE, 0, 0).Workers(0), "held_back"},
       {"that among busy ones", backlog.Held(Hold::KIND_GROUP_PAUSE, 900, 900), "held_back"},
       {"a paused queue", waiting.With(Pause).Workers(0), "paused"},
   });
+}
+
+TEST(QueueHealth, ALimitIsBlamedOnlyWhileWorkersTakeWhatItAllows) {
+  const Story backlog = Busy().Waiting(5'000, Hours(1), 8);
+  const auto blocked = [](Story& s) {
+    s.oldest.mutable_holds(0)->add_holders()->set_state(storage::v1::TASK_STATE_DELAYED);
+  };
+  for (const Hold::Kind kind : {Hold::KIND_UNSPECIFIED, Hold::KIND_RATE, Hold::KIND_GROUP_RATE, Hold::KIND_QUEUE_LIMIT,
+                                Hold::KIND_GROUP_LIMIT, Hold::KIND_GROUP_ORDER}) {
+    SCOPED_TRACE(Hold::Kind_Name(kind));
+    const Story held = backlog.Held(kind, 10, 9);
+    const char* const note = kind == Hold::KIND_GROUP_ORDER ? "held_back" : "limited";
+    Check({
+        {"reached", held, note},
+        {"a worker restarts", held.Behind(Seconds(20)), note},
+        {"never reached", held.Behind(Minutes(2)), "slow"},
+        {"a batch beside the limited tasks", held.Behind(Minutes(2)).Leased(2'000), ""},
+    });
+  }
+  const Story paused = backlog.Held(Hold::KIND_GROUP_PAUSE, 900, 900).Behind(Minutes(2));
+  Check({
+      {"beside a paused group", paused, "slow held_back"},
+      {"a batch beside it", paused.Leased(200), "held_back"},
+      {"beside a blocked group", backlog.Held(Hold::KIND_GROUP_ORDER, 10, 10).With(blocked).Behind(Minutes(2)),
+       "slow held_back"},
+  });
+}
+
+TEST(QueueHealth, TheGroupWithMostFailuresIsNamed) {
+  const auto dead = [](uint64_t n) { return Busy().With([n](Story& s) { s.stats.dead = n; }); };
+  const Story retrying = Busy().Retries(300);
+  Check({
+      {"one among many", dead(600).OfGroup(0, 582), "group_failing:acme few_dead:acme"},
+      {"one of three", dead(900).OfGroup(0, 300), "group_failing:acme few_dead"},
+      {"all alike", dead(900).OfGroup(0, 100), "few_dead"},
+      {"a few", dead(9).OfGroup(0, 5), "few_dead:acme"},
+      {"one warning is enough", dead(2'000).OfGroup(0, 1'500), "dead:acme"},
+      {"retries", retrying.OfGroup(290, 0), "group_failing:acme retrying:acme"},
+      {"those in a paused queue", retrying.OfGroup(290, 0).With(Pause), "retrying:acme paused"},
+      {"an outage of one", Outage().OfGroup(200, 0), "failing:acme"},
+      {"an outage of all", Outage().OfGroup(100, 0), "failing"},
+      {"an outage after old losses", Outage().With([](Story& s) { s.stats.dead = 500; }).OfGroup(0, 500),
+       "failing few_dead:acme"},
+      {"full", Busy().Waiting(100, Seconds(1)).With([](Story& s) {
+         s.full = {"acme", 50, 50};
+       }),
+       "group_full:acme"},
+  });
+  const Story odd = dead(600).OfGroup(0, 582, "-@ #").With([](Story& s) { s.stats.queue = "mail"; });
+  const v1::HealthProblem problem = odd.Problems().at(0);
+  EXPECT_EQ(problem.title(), "Many tasks of one group have failed in mail (group \"-@ #\")");
+  EXPECT_EQ(problem.text(), "The group \"-@ #\" has 582 dead letters.");
+  EXPECT_THAT(problem.command(), ::testing::ElementsAre("failure", "list", "--group=-@ #"));
 }
 
 TEST(ScheduleHealth, IsStuckIfLateRefusedOrAlwaysSkipping) {
