@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The judgement of health on real nodes: over HTTP, in `fila status` and in the metrics."""
 
+import json
 import sys
 import unittest
 
@@ -71,6 +72,39 @@ class Health(unittest.TestCase):
         self.assertRegex(node.fila("status"), r"retrying\npayments .* 5\n")
         self.assertEqual(node.metric(1, 'fila_queue_problem{queue="payments",kind="failing"}'), 5)
         self.assertEqual(node.get(1, "/metrics").count("\nfila_queue_problem{"), 101)
+
+    def test_a_failing_customer_is_named_and_repaired_alone(self) -> None:
+        name = "-a 'b' $(c) \u202e"
+        node = self.enterContext(Cluster((1,)))
+
+        def settle(queue: str, verb: str, groups: list[str], **fields: object) -> None:
+            node.call(f"queues/{queue}/tasks:batch", {"tasks": [{"group": group} for group in groups]})
+            taken = node.call(f"queues/{queue}/tasks:dequeue", {"max_tasks": len(groups)})["tasks"]
+            leases = [{key: task[key] for key in ("task_id", "lease_token")} for task in taken]
+            node.call(f"queues/{queue}/tasks:{verb}", {"leases": leases, **fields})
+
+        def failed(group: str) -> list[tuple[str, int, int]]:
+            rows = json.loads(node.fila("status", "--json", f"--group={group}"))["queues"]
+            return [(row["queue"], row["retrying"], row["dead"]) for row in rows]
+
+        for _ in range(15):
+            settle("mail", "ack", [str(number) for number in range(200)])
+            settle("mail", "nack", [name] * 8 + ["bob"], reject=True, reason="no such account")
+        settle("push", "ack", [str(number) for number in range(200)])
+        settle("push", "nack", [name, name, "bob"], delay="3600s", reason="no such account")
+        until(node, "group_failing", "few_dead", "retrying")
+        status = node.fila("status")
+        self.assertIn("has 120 dead letters.", status)
+        listed = node.shell(status.split("try: ")[1].split("\n")[0])
+        self.assertRegex(listed, r" 2 +120 .* mail and 1 more +-a 'b' \$\(c\) \S+ \(122\) +no such account\n")
+        self.assertNotIn("\u202e", status + listed + node.fila("status", f"--group={name}"))
+        self.assertRegex(node.fila("failures", "mail"), r"\(120\), bob \(15\) ")
+        self.assertEqual(failed(name), [("mail", 0, 120), ("push", 2, 0)])
+        self.assertIn("no retries or dead letters", node.fila("failures", "--group", "bo"))
+        cause = json.loads(node.fila("failures", "--json"))["kind"]
+        self.assertIn("redriven: 120\n", node.fila("failure", "redrive", cause, f"--group={name}"))
+        self.assertIn("made ready: 2\n", node.fila("failure", "run", cause, f"--group={name}"))
+        self.assertEqual(failed("bob"), [("mail", 0, 15), ("push", 1, 0)])
 
     def test_status_works_without_a_leader(self) -> None:
         cluster = self.enterContext(Cluster())

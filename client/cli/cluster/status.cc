@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 #include <condition_variable>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -24,6 +25,7 @@
 #include "client/cli/cluster/data_verdict.h"
 #include "client/cli/cluster/nodes.h"
 #include "client/cli/cluster/sides.h"
+#include "client/cli/cluster/status_group.h"
 #include "client/cli/cluster/status_health.h"
 #include "common/cluster/save_first.h"
 #include "common/proto/proto_time.h"
@@ -34,6 +36,7 @@ namespace {
 
 struct StatusSettings {
   enum class Repeat { kOnce, kWatch } repeat = Repeat::kOnce;
+  std::string group;
 };
 
 constexpr uint32_t kQueuesMax = 1000;
@@ -374,7 +377,10 @@ std::string Frame(const std::string& text) {
   return frame + kClearBelow;
 }
 
-int Watch(const Common& common, client::Client& client, StopSignals& signals, Console& console) {
+// Looks once, and returns the complete output.
+using StatusText = std::function<absl::StatusOr<std::string>()>;
+
+int Watch(const Common& common, const StatusText& look, StopSignals& signals, Console& console) {
   std::mutex mutex;
   std::condition_variable changed;
   bool stopped = false;
@@ -385,18 +391,15 @@ int Watch(const Common& common, client::Client& client, StopSignals& signals, Co
   });
   const bool redraw =
       common.format == Format::kPeople && console.out_is_terminal && EnvironmentVariable("TERM") != "dumb";
-  std::optional<Seen> before;
   std::unique_lock lock(mutex);
   while (!stopped) {
     lock.unlock();
-    auto seen = Look(common, client);
-    if (seen.ok()) {
-      const std::string text = Describe(*seen, before.has_value() ? &*before : nullptr, common.format, console);
-      if (!Write(console.out, redraw ? Frame(text) : text).ok()) break;  // Run reports the error
-      before = *std::move(seen);
+    const absl::StatusOr<std::string> text = look();
+    if (text.ok()) {
+      if (!Write(console.out, redraw ? Frame(*text) : *text).ok()) break;  // Run reports the error
     } else {
       if (redraw) console.out << kToTop << kClearBelow << std::flush;
-      Fail(console, "status", seen.status());
+      Fail(console, "status", text.status());
     }
     lock.lock();
     changed.wait_for(lock, kPeriod, [&] { return stopped; });
@@ -407,10 +410,19 @@ int Watch(const Common& common, client::Client& client, StopSignals& signals, Co
 int RunStatus(const Common& common, const StatusSettings& settings, Console& console) {
   StopSignals signals;
   client::Client client(OptionsOf(common));
-  if (settings.repeat == StatusSettings::Repeat::kWatch) return Watch(common, client, signals, console);
-  const auto seen = Look(common, client);
-  if (!seen.ok()) return Fail(console, "status", seen.status());
-  console.out << Describe(*seen, /*before=*/nullptr, common.format, console) << std::flush;
+  std::optional<Seen> before;
+  const StatusText look = [&]() -> absl::StatusOr<std::string> {
+    if (!settings.group.empty()) return DescribeGroupStatus(client, settings.group, common.format);
+    auto seen = Look(common, client);
+    if (!seen.ok()) return seen.status();
+    std::string text = Describe(*seen, before.has_value() ? &*before : nullptr, common.format, console);
+    before = *std::move(seen);
+    return text;
+  };
+  if (settings.repeat == StatusSettings::Repeat::kWatch) return Watch(common, look, signals, console);
+  const absl::StatusOr<std::string> text = look();
+  if (!text.ok()) return Fail(console, "status", text.status());
+  console.out << *text << std::flush;
   return kExitDone;
 }
 
@@ -418,8 +430,9 @@ int RunStatus(const Common& common, const StatusSettings& settings, Console& con
 
 void DeclareStatus(Command fila) {
   auto& to = fila.New<StatusSettings>();
-  fila.Add("status", "show the nodes, the leader and the queues", to, RunStatus)
-      .Flag("--watch", to.repeat, StatusSettings::Repeat::kWatch, "refresh every second");
+  const Command status = fila.Add("status", "show the nodes, the leader and the queues", to, RunStatus);
+  status.Flag("--watch", to.repeat, StatusSettings::Repeat::kWatch, "refresh every second");
+  status.Text("--group", to.group, "show only this group, in each queue that has it", NameProblem);
 }
 
 }  // namespace fila::cli

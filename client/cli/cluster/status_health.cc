@@ -44,8 +44,11 @@ void AddProblemLines(const v1::HealthProblem& problem, std::vector<Graded>* line
   if (!note) AddDetail(Escape(problem.text()), lines);
   if (!note && problem.queues_size() > 1) {
     std::string others = "Also:";
-    for (int i = 1; i < problem.queues_size(); ++i)
-      absl::StrAppend(&others, i > 1 ? ", " : " ", problem.queues(i).queue());
+    for (int i = 1; i < problem.queues_size(); ++i) {
+      const v1::AffectedQueue& queue = problem.queues(i);
+      absl::StrAppend(&others, i > 1 ? ", " : " ", queue.queue());
+      if (!queue.group().empty()) absl::StrAppend(&others, " (group \"", queue.group(), "\")");
+    }
     const int64_t unnamed = int64_t{problem.total_queues()} - problem.queues_size();
     if (unnamed > 0) absl::StrAppend(&others, " and ", unnamed, " more");
     AddDetail(Escape(others), lines);
