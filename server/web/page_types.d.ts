@@ -20,18 +20,19 @@ declare namespace api {
   type QueueFailures = Failed & {queue: string};
   type Failure = Failed & {
     kind: string, last_time: Time, example_queue: string, example_reason: string, queues: QueueFailures[],
-    total_queues: number,
+    total_queues: number, groups: (Failed & {group: string})[],
   };
   type Failures = Failed & {
     failures: Failure[], incomplete: boolean, incomplete_queues: string[], queues_left_out: boolean,
   };
   type Span = {ended_from?: Time, ended_before?: Time};
+  type Scope = Span & {group?: string};
 
-  type GroupSettings = {rate?: Rate, max_leased?: number, paused?: boolean};
+  type GroupSettings = {rate?: Rate, max_leased?: number, paused?: boolean, weight?: number, max_tasks?: Count};
   // The page makes one with only a name for a group that the nodes don't know.
   type Group = {
     group: string, tasks?: Count, ready?: Count, in_progress?: Count, settings?: GroupSettings,
-    waits_for?: WaitReason[],
+    waits_for?: WaitReason[], retrying?: Count, dead?: Count, queue?: string,
   };
   type Groups = {groups: Group[], total_groups: Count, index: Count};
   type GroupUpdate = {queue: string, group: string, settings: GroupSettings, update_mask?: {paths: string[]}};

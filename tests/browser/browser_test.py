@@ -12,6 +12,7 @@ import urllib.parse
 
 sys.path.append(f"{sys.path[0]}/..")
 
+import customer_views
 import failure_views
 import group_views
 import history_views
@@ -297,7 +298,7 @@ TESTS = (the_overview_agrees_with_fila_status, a_group_of_dead_letters_is_redriv
          markup_in_a_task_is_only_text, the_shown_command_changes_only_its_task, a_filter_lists_what_it_cancels,
          a_payload_is_shown_exactly, the_page_works_under_a_path_of_a_proxy, *work_views.TESTS,
          *waiting_views.TESTS, *group_views.TESTS, *failure_views.TESTS, *history_views.TESTS, *retry_views.TESTS,
-         texts_have_enough_contrast, a_hundred_thousand_events_are_smooth,
+         *customer_views.TESTS, texts_have_enough_contrast, a_hundred_thousand_events_are_smooth,
          the_past_keeps_its_leaders, a_token_is_asked_for, a_token_goes_in_plain_text_only_if_the_reader_agrees,
          a_token_stays_in_its_tunnel, *member_views.TESTS, *protocol_views.TESTS,
          an_election_is_seen, the_page_survives_its_node)

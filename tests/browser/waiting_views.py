@@ -130,7 +130,7 @@ def a_group_leads_to_its_tasks(page, cluster):
         + [{"task_id": name, "group": MARKUP, "delay": "3600s"} for name in ("x", "y")])
     page.open("queues/shops")
     wait_for_lines(page, ".groups tbody th", "large", MARKUP, "a small")
-    assert page.text(".groups tbody tr:first-child td").split() == ["1,100", "1,100", "0"]
+    assert page.text(".groups tbody tr:first-child td").split() == ["1,100", "1,100", "0", "0", "0"]
     page.click(MARKUP, ".groups a")
     wait_for_lines(page, ".tasks tbody th", "x", "y")
     assert_no_markup(page)

@@ -155,7 +155,7 @@ function onKey(event) {
             KEYS.map(([key, does]) => el("div", {}, el("dt", {}, does), el("dd", {class: "mono"}, key)))));
   } else if (event.key === "/") {
     event.preventDefault();
-    (document.querySelector("main input") ?? document.querySelector(".find input")).focus();
+    (document.querySelector("main input:not(.customer input)") ?? document.querySelector(".find input")).focus();
   }
 }
 

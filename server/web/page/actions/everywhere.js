@@ -3,6 +3,7 @@
 import {counted} from "../base/format.js";
 import {call} from "../data/api.js";
 import {inState} from "../data/task_filter.js";
+import {option} from "../widgets/commands.js";
 import {ask} from "../widgets/dialog.js";
 
 import {changeAll, CHANGES} from "./actions.js";
@@ -18,7 +19,7 @@ export const listFailures = (query, signal) =>
     call("GET", "/v1/failures", {query, signal, milliseconds: READ_MILLISECONDS});
 
 // Tasks that die after the reader has looked stay dead, and so do redriven ones that die again.
-/** @type {(span: api.Span, failure: api.Failure) => api.Span} */
+/** @type {(span: api.Scope, failure: api.Failure) => api.Scope} */
 function untilLast(span, {last_time: last}) {
   const end = new Date(Date.parse(last) + 1).toISOString();
   return span.ended_before && span.ended_before < end ? span : {...span, ended_before: end};
@@ -71,22 +72,26 @@ async function changeEach(kind, {queues, caution}, filter, progress, signal) {
   return outcome() + caution;
 }
 
-// `failure` was read for `span`.
-/** @type {(kind: "run"|"redrive", failure: api.Failure, span: api.Span) => Promise<boolean>} */
+// `failure` was read for `span`, and its group if it has one.
+/** @type {(kind: "run"|"redrive", failure: api.Failure, span: api.Scope) => Promise<boolean>} */
 export function changeEverywhere(kind, failure, span) {
   const {verb, text} = CHANGES[kind];
   const dead = kind === "redrive";
   const state = dead ? "dead" : "retrying";
   const chosen = {cause: failure.kind, ...(dead ? untilLast(span, failure) : span)};
-  const {cause, ended_from: from, ended_before: before} = chosen;
+  const {cause, group, ended_from: from, ended_before: before} = chosen;
   /** @type {Plan} */
   let planned;
   return ask({
-    title: `${verb} the ${dead ? "dead letters" : "retries"} with this cause in all queues?`,
+    title: `${verb} the ${dead ? "dead letters" : "retries"} ${
+        group ? `of the group ${group} ` : ""}with this cause in all queues?`,
     quote: failure.example_reason,
     text: dead ? text : CHANGES.run.ofRetries,
     verb,
-    fila: ["failure", kind, cause, ...(from ? ["--since", from] : []), ...(before ? ["--until", before] : [])],
+    fila: [
+      "failure", kind, cause, ...(group ? option("--group", group) : []), ...(from ? ["--since", from] : []),
+      ...(before ? ["--until", before] : [])
+    ],
     /** @type {(progress: Progress, signal: AbortSignal) => Promise<string>} */
     count: async (_, signal) => {
       planned = await plan(state, chosen, signal);

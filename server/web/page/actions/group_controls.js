@@ -6,7 +6,7 @@ import {chosenBurst, parseRate} from "../base/rate_text.js";
 import {call, queuePath} from "../data/api.js";
 import {option} from "../widgets/commands.js";
 import {ask} from "../widgets/dialog.js";
-import {groupAddress} from "../widgets/links.js";
+import {failedOfGroupAddress, groupAddress} from "../widgets/links.js";
 
 import {field, number, perSecond} from "./settings.js";
 
@@ -18,11 +18,23 @@ const HOLDS = {
   WAIT_KIND_GROUP_LIMIT: () => "at its limit",
 };
 
+const WEIGHT_MAX = 100;
+const weight = {
+  parse: (/** @type {string} */ text) => {
+    const value = number.parse(text) ?? 0;
+    return value >= 1 && value <= WEIGHT_MAX ? value : undefined;
+  },
+  hint: `Write a whole number from 1 to ${WEIGHT_MAX}.`,
+  empty: "1",
+};
+
 // Unlike in a queue's form, an empty field is not 0.
 const FIELDS = [
   {...perSecond, key: "rate", name: "Delivery rate", zero: "the queue's setting"},
   {...number, key: "burst", name: "In a burst, at most", zero: "as many as in 0.1 s"},
   {...number, key: "max_leased", name: "Leased tasks, at most", zero: "the queue's setting"},
+  {...number, key: "max_tasks", name: "Tasks, at most", zero: "the queue's setting"},
+  {...weight, key: "weight", name: `Weight, 1 to ${WEIGHT_MAX}`, zero: "1"},
 ].map((one) => ({...one, write: String, required: false, choices: undefined}));
 
 /** @typedef {{verb: string, paused: boolean, text: string}} Switch */
@@ -39,7 +51,7 @@ const wordsFor = (verb, queue, group) => ["group", verb, "--queue", queue, ...op
 
 // grpcurl takes a field mask only as an object, and HTTP only as text.
 /** @type {(mask: {paths: string[]}) => string} */
-const maskText = ({paths}) => paths.join().replace("max_leased", "maxLeased");
+const maskText = ({paths}) => paths.join().replace("max_leased", "maxLeased").replace("max_tasks", "maxTasks");
 
 // Browsers and proxies rewrite a path with a name such as "..", so the name goes into the query.
 /** @type {(request: api.GroupUpdate) => Promise<unknown>} */
@@ -90,6 +102,8 @@ function changeIn(elements, before, queue, group) {
       words: ["--rate", now.rate, ...(burst ? ["--burst", now.burst] : [])],
     },
     {key: "max_leased", value: Number(now.max_leased), words: ["--max-leased", now.max_leased]},
+    {key: "max_tasks", value: Number(now.max_tasks), words: ["--max-tasks", now.max_tasks]},
+    {key: "weight", value: Number(now.weight), words: ["--weight", now.weight]},
   ].filter(({key}) => changed(key) || (key === "rate" && changed("burst")));
   if (!parts.length) return {problem: "Nothing has changed."};
   const given = parts.filter(({key}) => now[key]);
@@ -109,11 +123,15 @@ function changeLimits(queue, {group, settings}) {
   const before = {
     rate: rate ? perSecond.write(rate) || "0" : "",
     burst: String(chosenBurst(rate) || ""),
-    max_leased: String(limit ?? "")
+    max_leased: String(limit ?? ""),
+    max_tasks: String(settings?.max_tasks ?? ""),
+    weight: String(settings?.weight ?? ""),
   };
   return ask({
     title: `Limits of the group ${group}`,
-    text: "They replace what the queue allows each group. 0 means no limit. Empty a field to reset it.",
+    text:
+        "They replace what the queue allows each group. 0 means no limit. With weight 3, it gets three times as many " +
+        "workers as a group with weight 1. Empty a field to reset it.",
     verb: "Save",
     fields: FIELDS.map((one) => field(one, before)),
     /** @type {(elements?: Fields) => unknown[]} */
@@ -133,11 +151,24 @@ function changeLimits(queue, {group, settings}) {
 
 /** @type {(settings?: api.GroupSettings) => unknown[]} */
 function ownSettings(settings) {
-  const {rate, max_leased: limit} = settings ?? {};
+  const {rate, max_leased: limit, max_tasks: size, weight: share} = settings ?? {};
   return [
     rate && `own rate: ${rate.per_second ? perSecond.show(rate) : "no limit"}`,
     limit !== undefined && `own limit: ${limit ? `${count(limit)} leased` : "none"}`,
+    size !== undefined && `own size: ${Number(size) ? `at most ${counted(size, "task")}` : "any"}`,
+    share !== undefined && `weight: ${share}`,
   ].filter(Boolean);
+}
+
+// Such as ", 2 retries, 1 dead letter", with links.
+/** @type {(queue: string, summary: api.Group) => Content} */
+function failedLinks(queue, {group, retrying, dead}) {
+  /** @type {(state: keyof api.Failed, text: string) => Content} */
+  const link = (state, text) => [", ", el("a", {href: failedOfGroupAddress(queue, group, state)}, text)];
+  return [
+    Number(retrying) > 0 && link("retrying", counted(retrying, "retry", "retries")),
+    Number(dead) > 0 && link("dead", counted(dead, "dead letter")),
+  ];
 }
 
 // A row for each group. `after` gets the name of a group that was changed.
@@ -154,7 +185,8 @@ export function groupControls(queue, summaries, after) {
     const changes = [RESUME, PAUSE].filter(({paused}) => (paused ? !settings?.paused : canResume(summary)));
     return el("li", {"data-key": group},
         el("div", {}, el("a", {href: groupAddress(queue, summary)}, group), reasons.map(tag),
-            el("small", {}, [counted(tasks, "task"), ...ownSettings(settings)].join("; "))),
+            el("small", {}, counted(tasks, "task"), failedLinks(queue, summary),
+                ownSettings(settings).map((text) => `; ${text}`))),
         el("span", {class: "act"},
             changes.map((change) => button(change.verb, () => pauseOrResume(queue, group, change))),
             button("Change limits", () => changeLimits(queue, summary), "quiet")));

@@ -74,6 +74,13 @@ const SETTINGS = [
   },
   {key: "dedup_window", name: "Finished ids are kept", required: true, flag: "--dedup-window", ...time},
   {key: "max_tasks", name: "Tasks, at most", zero: "no limit", flag: "--max-tasks", ...number},
+  {
+    key: "max_tasks_per_group",
+    name: "Tasks per group, at most",
+    zero: "no limit",
+    flag: "--max-tasks-per-group",
+    ...number
+  },
   {key: "max_bytes", name: "Bytes, at most", zero: "no limit", flag: "--max-bytes", ...number, show: bytes},
   {key: "max_leased", name: "Leased tasks, at most", zero: "no limit", flag: "--max-leased", ...number},
   {
@@ -109,9 +116,10 @@ export function settingList(settings = {}) {
   return el("dl", {class: "settings"}, SETTINGS.map(row));
 }
 
-export function field({key, name, zero, required, choices, write, parse, hint}, settings) {
+// An empty field is checked as if it had the text `empty`.
+export function field({key, name, zero, required, choices, write, parse, hint, empty = "0"}, settings) {
   const value = write(settings[key]);
-  const check = ({target}) => target.setCustomValidity(parse(target.value.trim() || "0") === undefined ? hint : "");
+  const check = ({target}) => target.setCustomValidity(parse(target.value.trim() || empty) === undefined ? hint : "");
   const input = choices
       ? el("select", {name: key}, choices.map(([text, , meaning]) => el("option", {value: text}, meaning)))
       : el("input", {name: key, value, required, placeholder: zero, autocomplete: "off", oninput: check});

@@ -1,4 +1,5 @@
-// "What went wrong last night?": the causes of the retries and dead letters in all queues, for a span of time.
+// "What went wrong last night?": the causes of the retries and dead letters in all queues, for a span of time
+// and perhaps one group.
 
 import {changeEverywhere, listFailures} from "../actions/everywhere.js";
 import {el, render} from "../base/dom.js";
@@ -7,18 +8,19 @@ import {hasToken} from "../data/api.js";
 import {cluster} from "../data/cluster.js";
 import {failedAttempts, readDay} from "../data/day.js";
 import {repeat} from "../data/live.js";
+import {addressWithGroup, groupField, groupOf} from "../widgets/group_field.js";
 import {queueAddress} from "../widgets/links.js";
 import {spanForm, spanOf} from "../widgets/time_span.js";
 
-import {causeText} from "./failures.js";
+import {causeText, groupsText} from "./failures.js";
 
 const REFRESH_MILLISECONDS = 60_000;  // a node reads up to 100,000 tasks for this
 const WORKERS_MILLISECONDS = 5_000;   // a retry counts until a worker has finished it
 const QUEUES_NAMED = 3;
 const DENIED = "To see why tasks failed, you need the permission admin for their queues.";
 
-/** @typedef {{list: api.Failures, minutes: Timed<api.Minute>[], span: api.Span, time: number}} Shown */
-/** @typedef {(kind: "run"|"redrive", failure: api.Failure, span: api.Span) => Promise<void>} Change */
+/** @typedef {{list: api.Failures, minutes: Timed<api.Minute>[], span: api.Scope, time: number}} Shown */
+/** @typedef {(kind: "run"|"redrive", failure: api.Failure, span: api.Scope) => Promise<void>} Change */
 
 /** @type {(failed: api.Failed) => number} */
 const tasksOf = ({dead, retrying}) => Number(dead) + Number(retrying);
@@ -31,12 +33,13 @@ function both({dead, retrying}) {
   return parts.filter(Boolean).join(" and ");
 }
 
-/** @type {(failure: api.Failure) => Content} */
-function where(failure) {
+/** @type {(failure: api.Failure, group?: string) => Content} */
+function where(failure, group) {
   const {kind: cause, queues, total_queues: total} = failure;
   /** @type {(part: api.QueueFailures, i: number) => Content} */
   const link = (part, i) => {
-    const query = new URLSearchParams({state: Number(part.retrying) ? "retrying" : "dead", cause});
+    const query =
+        new URLSearchParams({state: Number(part.retrying) ? "retrying" : "dead", cause, ...(group && {group})});
     return [
       i > 0 && ", ", el("a", {href: `${queueAddress(part.queue)}?${query}`, title: both(part)}, part.queue),
       total > 1 && `\u00a0(${count(tasksOf(part))})`
@@ -46,12 +49,16 @@ function where(failure) {
       total > queues.length && ` and ${counted(total - queues.length, "more queue")}`);
 }
 
-/** @type {(failure: api.Failure, change: (kind: "run"|"redrive") => void) => Content} */
-function row(failure, change) {
+/** @type {(failure: api.Failure, span: api.Scope, query: URLSearchParams, change: Change) => Content} */
+function row(failure, span, query, change) {
+  const {group} = span;
+  /** @type {(name: string) => string} */
+  const addressOf = (name) => addressWithGroup("#/failures", query, name);
   /** @type {(kind: "run"|"redrive", label: string) => Content} */
-  const button = (kind, label) => el("button", {onclick: () => change(kind)}, label);
+  const button = (kind, label) => el("button", {onclick: () => change(kind, failure, span)}, label);
   return el("li", {"data-key": failure.kind}, el("b", {class: "number"}, count(tasksOf(failure))),
-      causeText({...failure, tasks: tasksOf(failure)}, failure.example_queue, where(failure)),
+      causeText({...failure, tasks: tasksOf(failure)}, failure.example_queue, where(failure, group),
+          !group && groupsText(failure.groups, tasksOf(failure), addressOf)),
       el("span", {class: "act"}, Number(failure.retrying) > 0 && button("run", "Run retries"), " ",
           Number(failure.dead) > 0 && button("redrive", "Redrive")));
 }
@@ -72,14 +79,13 @@ function attemptsText(minutes, {ended_from: from, ended_before: to}) {
       known.since ? `, but only reach back to ${moment(known.since)}` : ""}.`;
 }
 
-/** @type {(shown: Shown, change: Change) => Content} */
-function table({list, minutes, span}, change) {
+/** @type {(shown: Shown, query: URLSearchParams, change: Change) => Content} */
+function table({list, minutes, span}, query, change) {
   const {failures = []} = list;
   const others = failures.reduce((rest, failure) => rest - tasksOf(failure), tasksOf(list));
   return [
     list.incomplete && partial(list),
-    el("ul", {class: "failures", "data-key": "failures"},
-        failures.map((failure) => row(failure, (kind) => change(kind, failure, span)))),
+    el("ul", {class: "failures", "data-key": "failures"}, failures.map((failure) => row(failure, span, query, change))),
     others > 0 && el("p", {class: "empty"}, `Not shown: ${counted(others, "task")} with rarer causes.`),
     el("p", {class: "empty"}, "Tasks that have since succeeded or were cancelled are not listed.",
         hasToken() && " Neither are queues for which you lack the permission admin.", attemptsText(minutes, span)),
@@ -98,6 +104,7 @@ class FailuresView {
   constructor(main, query, signal) {
     this.main = main;
     this.query = query;
+    this.times = new URLSearchParams([...query].filter(([name]) => name !== "group"));
     this.signal = signal;
     this.refresh = repeat(() => this.#read(), REFRESH_MILLISECONDS, signal);
   }
@@ -108,9 +115,11 @@ class FailuresView {
     this.#reading = true;
     this.#draw();
     try {
-      const span = spanOf(this.query);
+      const group = groupOf(this.query);
+      const span = {...spanOf(this.times), ...(group && {group})};
       const list = await listFailures({...span, consistency}, this.signal);
-      const minutes = cluster.denied ? [] : await readDay(this.signal).catch(() => []);
+      // The charts know no groups.
+      const minutes = cluster.denied || group ? [] : await readDay(this.signal).catch(() => []);
       this.#shown = {list, minutes, span, time: Date.now()};
       this.#problem = null;
     } catch (error) {
@@ -137,15 +146,17 @@ class FailuresView {
   #draw() {
     if (this.signal.aborted) return;
     const denied = this.#problem?.http === 403;
+    const group = this.query.get("group") ?? "";
     render(this.main,
         el("header", {class: "title"}, el("h1", {}, "Failures"),
             el("p", {class: "summary", role: "status"}, this.#summary()),
             el("button", {onclick: () => this.refresh()}, "Count again")),
-        spanForm(this.query, (query) => (location.hash = `#/failures?${query}`)),
+        spanForm(this.times, (times) => (location.hash = addressWithGroup("#/failures", times, group))),
+        groupField(group, (chosen) => (location.hash = addressWithGroup("#/failures", this.times, chosen))),
         this.#problem &&
             el("p", {class: denied ? "empty" : "problem", "data-key": "problem"},
                 denied ? DENIED : this.#problem.message),
-        this.#shown && table(this.#shown, (kind, failure, span) => this.#change(kind, failure, span)));
+        this.#shown && table(this.#shown, this.times, (kind, failure, span) => this.#change(kind, failure, span)));
   }
 }
 

@@ -5,9 +5,10 @@ import {el} from "../base/dom.js";
 import {ago, count, counted, moment} from "../base/format.js";
 import {queuePath, read} from "../data/api.js";
 import {inState, parametersOf} from "../data/task_filter.js";
-import {shortTaskLink} from "../widgets/links.js";
+import {failedOfGroupAddress, shortTaskLink} from "../widgets/links.js";
 
 const COUNTED_TASKS_MAX = 20_000;
+const GROUPS_NAMED = 3;
 
 const KINDS = {
   retrying: {title: "Why tasks are retried", tasks: "retries", change: "run", label: "Run retries"},
@@ -49,6 +50,17 @@ export function causeText(cause, queue, ...more) {
       el("small", {}, times(cause), single ? ": " : ", such as ", shortTaskLink(queue, cause.example_task_id)));
 }
 
+// The groups that have the most of a cause's `tasks`. `addressOf` makes the link of a name.
+export function groupsText(groups, tasks, addressOf) {
+  const named = (groups ?? []).slice(0, GROUPS_NAMED);
+  const sizeOf = ({dead, retrying}) => Number(dead) + Number(retrying);
+  const link = (part) => [el("a", {href: addressOf(part.group)}, part.group), `\u00a0(${count(sizeOf(part))})`];
+  const others = named.reduce((rest, part) => rest - sizeOf(part), Number(tasks));
+  return named.length > 0 &&
+      el("small", {class: "of-groups"}, named.length > 1 ? "groups " : "group ",
+          named.map((part, i) => [i > 0 && ", ", link(part)]), others > 0 && ` and ${counted(others, "other task")}`);
+}
+
 // Its id chooses just the dead letters that were counted, so its buttons leave those alone that die later.
 function causeRow(cause, queue, {state, filter}, {chosen, show, after}) {
   const {tasks, change: again, label} = KINDS[state];
@@ -57,8 +69,10 @@ function causeRow(cause, queue, {state, filter}, {chosen, show, after}) {
     await changeTasks(kind, queue, some, `the ${tasks} with this cause`, cause.example_reason);
     after();
   };
+  const groups =
+      !filter.group && groupsText(cause.groups, cause.tasks, (group) => failedOfGroupAddress(queue, group, state));
   return el("li", {"data-key": cause.kind, "aria-current": chosen?.startsWith(cause.kind) && "true"},
-      el("b", {class: "number"}, count(cause.tasks)), causeText(cause, queue),
+      el("b", {class: "number"}, count(cause.tasks)), causeText(cause, queue, groups),
       el("span", {class: "act"}, el("button", {class: "quiet", onclick: () => show(state, cause.id)}, "Show tasks"),
           el("button", {onclick: change(again)}, label),
           el("button", {class: "quiet", onclick: change("cancel")}, labelOf("cancel", "tasks"))));

@@ -5,6 +5,7 @@ import {canResume, groupControls} from "../actions/group_controls.js";
 import {el} from "../base/dom.js";
 import {ago, count, counted} from "../base/format.js";
 import {call, queuePath, read} from "../data/api.js";
+import {groupCells, groupHeads} from "../widgets/group_counts.js";
 import {groupAddress} from "../widgets/links.js";
 
 const FIRST_GROUPS = 5;
@@ -123,19 +124,14 @@ class Groups {
   /** @type {(groups: api.Group[], chosen: string|null) => Content} */
   #table(groups, chosen) {
     /** @type {(summary: api.Group) => Content} */
-    const row = ({group, tasks, ready, in_progress: inProgress}) => {
-      const href = groupAddress(this.queue, {group, ready});
+    const row = (summary) => {
+      const {group} = summary;
+      const href = groupAddress(this.queue, summary);
       return el("tr", {"data-key": group},
           el("th", {scope: "row"}, el("a", {href, title: group, "aria-current": group === chosen && "true"}, group)),
-          [tasks, ready, inProgress].map(
-              (number) => el("td", {class: Number(number ?? 0) ? "number" : "number zero"}, count(number))));
+          groupCells(this.queue, summary));
     };
-    /** @type {(name: string, title?: string) => Content} */
-    const head = (name, title) => el("th", {scope: "col", class: "number", title}, name);
-    return el("table", {class: "brief"},
-        el("thead", {},
-            el("tr", {}, el("th", {scope: "col"}, "Group"), head("Tasks", "Dead letters included"), head("Ready"),
-                head("In progress", "Leased, snoozed, or waiting for a retry"))),
+    return el("table", {class: "brief"}, el("thead", {}, el("tr", {}, el("th", {scope: "col"}, "Group"), groupHeads())),
         el("tbody", {}, groups.map(row)));
   }
 

@@ -6,6 +6,7 @@ import {call, way} from "../data/api.js";
 import {cluster, onChange, stateOf} from "../data/cluster.js";
 import {repeat} from "../data/live.js";
 import {filaCommand} from "../widgets/commands.js";
+import {addressWithGroup} from "../widgets/group_field.js";
 import {queueAddress} from "../widgets/links.js";
 import {startAWorker} from "../widgets/waiting.js";
 
@@ -18,15 +19,16 @@ const LEVELS = {
   HEALTH_LEVEL_CRITICAL: "bad",
 };
 
-// Where a kind of problem leads: the `tab` of a queue's view, or the view for `all` its queues.
+// Where a kind of problem leads: a `state` in a queue's view, or the view for `all` its queues.
 const DEAD = {
-  tab: "?state=dead",
+  state: "dead",
   all: "#/failures?span=all"
 };
 const PLACES = {
   failing: {all: "#/failures"},
+  group_failing: {all: "#/failures?span=all"},
   few_failing: {all: "#/failures"},
-  retrying: {tab: "?state=retrying", all: "#/failures?span=all"},
+  retrying: {state: "retrying", all: "#/failures?span=all"},
   dead: DEAD,
   few_dead: DEAD,
   no_worker: {all: "#/queues?sort=stranded"},
@@ -53,17 +55,24 @@ export function watchHealth(listener, signal) {
 function lineOf({kind, level, title, text, command = [], queues = [], total_queues: total}) {
   const line = {level: LEVELS[level] ?? "warn", title, text};
   if (!queues.length) return {...line, advice: command.length > 0 && el("code", {}, filaCommand(command))};
-  const {tab = "", all} = PLACES[kind] ?? {};
-  const addressOf = ({queue}) => (kind === "schedule_stuck" ? "#/schedules" : queueAddress(queue) + tab);
+  const {state, all} = PLACES[kind] ?? {};
+  const addressOf = ({queue, group}) =>
+      (kind === "schedule_stuck" ? "#/schedules"
+                                 : addressWithGroup(queueAddress(queue), state ? `state=${state}` : "", group));
+  const nameOf = ({queue, group}) => (group ? `${queue} (group "${group}")` : queue);
+  const {group} = queues[0];
   const shown = queues.slice(0, QUEUES_SHOWN);
   const links = total > 1 && line.level !== "note" &&
       el("p", {class: "advice"},
-          shown.map((one, i) => [i > 0 && ", ", el("a", {href: addressOf(one), title: one.text}, one.queue)]),
+          shown.map((one, i) => [i > 0 && ", ", el("a", {href: addressOf(one), title: one.text}, nameOf(one))]),
           total > shown.length && ` and ${counted(total - shown.length, "more queue")}`);
   return {
     ...line,
     href: (total > 1 && all) || addressOf(queues[0]),
-    advice: [links, kind === "no_worker" && startAWorker(queues[0].queue)],
+    advice: [
+      links, group && el("a", {href: addressWithGroup("#/", "", group)}, "This group in all queues"),
+      kind === "no_worker" && startAWorker(queues[0].queue)
+    ],
   };
 }
 

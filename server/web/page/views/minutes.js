@@ -117,7 +117,9 @@ export function watchCharts(name, redraw, signal) {
   }, MINUTE, signal);
   const choose = (chosen) => {
     span = chosen;
-    history.replaceState(null, "", `#/?span=${span.name}`);
+    const query = new URLSearchParams(location.hash.split("?")[1]);
+    query.set("span", span.name);
+    history.replaceState(null, "", `#/?${query}`);
     refresh();
     redraw();
   };

@@ -11,6 +11,7 @@ import {meter} from "../widgets/chart.js";
 
 import {verdict, watchHealth} from "./health.js";
 import {watchCharts} from "./minutes.js";
+import {watchGroup} from "./one_group.js";
 
 const OUTAGES_SHOWN = 6;
 const LAG_SHOWN = 100;  // a busy follower is always some entries behind
@@ -133,14 +134,17 @@ export const overview = {
   title: "Overview",
   show(main, {query}, signal) {
     let health;
+    const group = query.get("group") ?? "";
     const draw = () => {
       if (signal.aborted) return;
       const failing = health?.problems?.some(({kind}) => kind === "failing");
-      render(main, verdict(health),
-          !way.tokenMissing &&
-              [charts({failing}), nodes(), el("div", {class: "pair", "data-key": "pair"}, leaders(), busiest())]);
+      render(main, verdict(health), !way.tokenMissing && [
+        group && oneGroup(), charts({failing}), nodes(),
+        el("div", {class: "pair", "data-key": "pair"}, leaders(), busiest()), !group && oneGroup()
+      ]);
     };
     const charts = watchCharts(query.get("span"), draw, signal);
+    const oneGroup = watchGroup(group, draw, signal);
     watchHealth((answer) => {
       health = answer;
       draw();

@@ -14,6 +14,9 @@ export const groupAddress = (queue, {group, ready, end_time: ended}) =>
         ended               ? "&state=ended"
             : Number(ready) ? "&state=ready"
                             : ""}`;
+/** @type {(queue: string, group: string, state: keyof api.Failed) => string} */
+export const failedOfGroupAddress = (queue, group, state) =>
+    `${queueAddress(queue)}?${new URLSearchParams({group, state})}`;
 /** @type {(name: string) => string} */
 export const setAddress = (name) => `#/sets/${encodeURIComponent(name)}`;
 /** @type {(queue?: string) => string} */
