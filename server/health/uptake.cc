@@ -11,6 +11,7 @@ namespace {
 // Even an idle worker needs a commit to get a task.
 constexpr absl::Duration kPickUpTime = absl::Milliseconds(100);
 constexpr absl::Duration kShareLife = absl::Seconds(30);
+constexpr int kBusyPerIdleMax = 4;
 // Two bounds, so that a share near one of them does not flap.
 constexpr double kBehindShare = 1.0 / 3;
 constexpr double kCaughtUpShare = 1.0 / 6;
@@ -18,18 +19,26 @@ constexpr double kCaughtUpShare = 1.0 / 6;
 }  // namespace
 
 // A new backlog counts against the workers until they have shown that they keep up.
-Uptake::Uptake(absl::Time now) : at_(now), untaken_share_(kBehindShare), behind_since_(now) {}
+Uptake::Uptake(absl::Time now)
+    : at_(now), taken_at_(now), patience_(kPickUpTime), untaken_share_(kBehindShare), behind_since_(now) {}
 
 void Uptake::Add(const Offer& offer, absl::Time now) {
   Advance(now);
+  const uint64_t taken = offer_.backlog - std::min(offer_.backlog, offer.backlog);
   // In a busy queue, the entries that lease all that was offered also end other tasks, which makes new room.
-  const bool all_taken = offer_.tasks > 0 && offer.backlog + offer_.tasks <= offer_.backlog;
+  const bool all_taken = offer_.tasks > 0 && taken >= offer_.tasks;
+  offer_ = offer;
+  if (all_taken || (offer.tasks == 0 && taken > 0)) taken_at_ = now;
   if (offer.tasks == 0) {
     offered_since_ = offer.next;
-  } else {
-    offered_since_ = all_taken ? now : std::min(offered_since_, now);
+    patience_ = kPickUpTime;
+    return;
   }
-  offer_ = offer;
+  offered_since_ = all_taken ? now : std::min(offered_since_, now);
+  // Workers that begin at once were idle. The rates of many groups can open together, so they get time for the rest.
+  if (taken > 0 && now - offered_since_ <= kPickUpTime) {
+    patience_ = std::clamp(kBusyPerIdleMax * (offered_since_ - taken_at_), patience_, kShareLife);
+  }
 }
 
 void Uptake::CatchUp(absl::Time now) {
@@ -47,7 +56,7 @@ absl::Duration Uptake::BehindFor(absl::Time now) const {
 
 void Uptake::Advance(absl::Time now) {
   if (now <= at_) return;
-  const absl::Time untaken_from = now - offered_since_ > kPickUpTime ? std::max(offered_since_, at_) : now;
+  const absl::Time untaken_from = now - offered_since_ > patience_ ? std::max(offered_since_, at_) : now;
   untaken_share_ *= Faded(untaken_from - at_, kShareLife);
   if (untaken_share_ < kCaughtUpShare) behind_since_ = absl::InfiniteFuture();
   untaken_share_ = 1 - (1 - untaken_share_) * Faded(now - untaken_from, kShareLife);

@@ -39,8 +39,10 @@ class Uptake {
 
   Offer offer_;
   absl::Time at_;
+  absl::Time taken_at_;  // when workers last took all that was offered
   absl::Time offered_since_ = absl::InfiniteFuture();
-  double untaken_share_;  // of the recent time
+  absl::Duration patience_;  // the offer counts as untaken once it has lasted this long
+  double untaken_share_;     // of the recent time
   absl::Time behind_since_;
 };
 

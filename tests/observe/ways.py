@@ -327,6 +327,7 @@ short_of_a_limit("ordered_groups", "--ordered-groups", "yes")
 
 @Way("Workers can't keep up, and stay below the queue's limits")
 def short_of_a_groups_own_rate(stage: Stage) -> Steps:
+    stage.create()
     stage.fila("group", "update", QUEUE, "bob", "--rate", "5")
     yield from too_few_workers(stage)
 

@@ -54,6 +54,11 @@ TEST(Uptake, TheyKeepUpWithALimitThatHasRoomForMoments) {
   EXPECT_EQ(ShareOfLooksBehind({{absl::Seconds(30), 0, 4}, {absl::Seconds(1), 4}}), 0) << "workers that poll";
 }
 
+TEST(Uptake, TheyKeepUpWithWavesOfTasksIfTheyAreIdleBetweenThem) {
+  EXPECT_EQ(ShareOfLooksBehind({{Milliseconds(600), 80, 20}, {Milliseconds(400), 0, 80, Milliseconds(399)}}), 0);
+  EXPECT_EQ(ShareOfLooksBehind({{Milliseconds(950), 80, 20}, {Milliseconds(50), 0, 80, Milliseconds(49)}}), 1);
+}
+
 TEST(UptakeBook, ALookCorrectsAnOfferAndAnEmptyQueueIsForgotten) {
   UptakeBook book;
   api::QueueStats stats;
