@@ -62,7 +62,7 @@ def the_shown_command_keeps_to_the_group(page, cluster):
 
 def a_groups_row_leads_to_its_failed_tasks(page, cluster):
     kill(cluster, "exports", 500, ["dead-0", "dead-1"], group="ana")
-    kill(cluster, "exports", 500, ["theirs"], group="bob")
+    kill(cluster, "exports", 500, ["dead-2"], group="bob")
     add(cluster, "exports", [{"task_id": "again", "group": "ana"}])
     post(cluster, "queues/exports/tasks:nack", leases=[take(cluster, "exports", "caller")], delay="3600s")
     page.open("queues/exports")
