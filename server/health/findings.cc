@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
@@ -64,7 +65,8 @@ v1::HealthProblem Summarize(const Wording& wording, const std::vector<v1::Affect
   const std::string& worst = ranked.front()->queue();
   const size_t others = queues.size() - 1;
   const std::string& group = ranked.front()->group();
-  std::string where = group.empty() ? worst : absl::StrCat(worst, " (", GroupNamed(group), ")");
+  const char* const part = absl::StrContains(wording.title, '#') ? "mostly " : "";  // the number is not the group's
+  std::string where = group.empty() ? worst : absl::StrCat(worst, " (", part, GroupNamed(group), ")");
   if (others > 0) absl::StrAppend(&where, " and ", Counted(others, "more queue"));
 
   v1::HealthProblem problem;

@@ -1,8 +1,8 @@
 // Tells whether workers take the tasks that pauses, rates and limits let out. All times are cluster times.
 //
-// One look at a queue can't tell. A limit that is reached has room for a moment whenever a task ends, and a rate that is
-// never reached is used up for a moment after each delivery. So this measures for how much of the time tasks could be
-// delivered and nobody took them.
+// One look at a queue can't tell. A limit that is reached has room for a moment whenever a task ends, and a rate that
+// is never reached is used up for a moment after each delivery. So this measures for how much of the time tasks could
+// be delivered and nobody took them.
 #ifndef FILA_SERVER_HEALTH_UPTAKE_H_
 #define FILA_SERVER_HEALTH_UPTAKE_H_
 
@@ -53,7 +53,7 @@ class UptakeBook {
   void Add(const std::string& queue, const Offer& offer, absl::Time now);
   // For a node that has skipped a part of the log.
   void Forget();
-  // As Uptake::BehindFor; `stats` has the demand. Infinite if tasks could be delivered, and the node has seen no change.
+  // As Uptake::BehindFor; `stats` has the demand. Infinite if the node has seen no change, and tasks are deliverable.
   absl::Duration Look(const api::QueueStats& stats, absl::Time now);
 
  private:

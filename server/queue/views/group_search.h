@@ -1,7 +1,7 @@
 // Finds the group of a queue that has most of its failed tasks, or one that is full. Pure.
 //
-// No index orders groups by their counts, and a queue can have millions. So a sample of tasks suggests a few groups, and
-// their lanes give the exact counts. A group with few of the sampled tasks can be missed.
+// No index orders groups by their counts, and a queue can have millions. So a sample of tasks suggests a few groups,
+// and their lanes give the exact counts. A group with few of the sampled tasks can be missed.
 #ifndef FILA_SERVER_QUEUE_VIEWS_GROUP_SEARCH_H_
 #define FILA_SERVER_QUEUE_VIEWS_GROUP_SEARCH_H_
 

@@ -341,6 +341,7 @@ TEST(QueueHealth, TheGroupWithMostFailuresIsNamed) {
   EXPECT_EQ(problem.title(), "Many tasks of one group have failed in mail (group \"-@ #\")");
   EXPECT_EQ(problem.text(), "The group \"-@ #\" has 582 dead letters.");
   EXPECT_THAT(problem.command(), ::testing::ElementsAre("failure", "list", "--group=-@ #"));
+  EXPECT_EQ(odd.Problems().at(1).title(), "600 dead letters in mail (mostly group \"-@ #\")");
 }
 
 TEST(ScheduleHealth, IsStuckIfLateRefusedOrAlwaysSkipping) {

@@ -61,8 +61,8 @@ TEST_F(GroupSearchTest, AQueueWithoutGroupsOrLimitsTakesNoSearch) {
 }
 
 TEST_F(GroupSearchTest, AGroupIsFullByTheQueuesLimitOrItsOwn) {
-  Configure([](auto* settings) { settings->set_max_tasks_per_group(20); });
   AddSome("acme", 10);
+  Configure([](auto* settings) { settings->set_max_tasks_per_group(20); });
   AddSome("", 500);
   AddSome("small", 3);
   EXPECT_EQ(Full().value().name, "");
