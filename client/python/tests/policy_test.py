@@ -11,6 +11,7 @@ from harness import TOP, main
 from fila import errors
 from fila._net import _node_ranking
 from fila._work import _policy, _settlement
+from fila._work._group_speeds import GroupSpeeds
 from fila.rpc import error_details_pb2, status_pb2
 from fila.v1 import cluster_pb2, queue_pb2
 
@@ -37,6 +38,17 @@ class Policy(unittest.TestCase):
             self.assertEqual(_policy.prefetch_within(patience / 1000, 1000, slots, microseconds / 1e6 or None), tasks)
         for row in rows("dequeues", int):
             self.assertEqual([*_policy.tasks_wanted(*row[:3])], row[3:], row)
+
+    def test_of_slow_groups(self) -> None:
+        for slots, prefetch, start, *events in rows("group_speeds"):
+            groups = GroupSpeeds(int(slots))
+            for group, kind, *digits in events:
+                if kind == "=":
+                    groups.ended(group, int("".join(digits)) / 1000)
+                else:
+                    {"+": groups.began, "!": groups.kept_waiting}[kind](group)
+            self.assertEqual(groups.allows_prefetch(), prefetch == "yes", events)
+            self.assertEqual(groups.allows_start("a"), start == "yes", events)
 
     def test_of_settlement(self):
         for code, reason, *steps in rows("refusals"):

@@ -17,6 +17,7 @@ from harness.cluster import Cluster
 import fila.aio
 from fila._celery import leases, link, tickets
 from fila._celery.window import Window
+from fila._work._group_speeds import SLOW_SECONDS
 from fila._work._handlers import Starts
 from fila._work._policy import URGENT_SECONDS
 from fila._work._prefetch_buffer import FIRST_QUIET_TASKS, PrefetchBuffer
@@ -53,13 +54,45 @@ class Rule(unittest.TestCase):
             self.reserve.add([mock.Mock()], 1, patience, now)
         for deadline in 10.0 + URGENT_SECONDS, 10.0 + URGENT_SECONDS, 10.01 + URGENT_SECONDS, 21.0:
             self.assertEqual(self.reserve.deadline, deadline)
-            self.reserve.next()
+            self.reserve.next(0.0)
         self.assertEqual(self.reserve.deadline, math.inf)
 
     def test_lasts_twice_as_long_each_time_that_it_ended_too_early(self) -> None:
         for times in (1, 2, 4):
             batches = (1, URGENT_SECONDS), (1, URGENT_SECONDS), (times * FIRST_QUIET_TASKS - 1, math.inf), (5, 6)
             self.assertEqual([self.size_after(*batch) for batch in batches], [0, 0, 0, 500])
+
+
+class NewGroup(unittest.TestCase):
+    """Eight tasks of a group that the worker hasn't seen come for eight free slots."""
+
+    def begin(self, more: int, prefetch: int | None = None) -> int:
+        """Returns how many can begin, if so many more have come with them."""
+        self.reserve = PrefetchBuffer(fila.worker("mail", concurrency=8, prefetch=prefetch)(print))
+        self.reserve.handled(0.001, 0.001)
+        self.reserve.add([mock.Mock(group="new", last_attempt=False)] * (8 + more), 108, math.inf, 0.0, prefetch=100)
+        for begun in range(8):
+            if self.reserve.next(0.0) is None:
+                return begun
+            self.reserve.groups.began("new")
+        return 8
+
+    def test_is_on_trial_only_in_an_automatic_buffer(self) -> None:
+        self.assertEqual([self.begin(more=1), self.begin(more=0), self.begin(more=1, prefetch=100)], [2, 8, 8])
+
+    def test_goes_on_once_a_handler_was_quick(self) -> None:
+        self.begin(more=100)
+        self.reserve.groups.ended("new", 0.001)
+        self.assertTrue(self.reserve.next(0.001))
+        self.assertEqual(self.reserve.deadline, 0.5)
+
+    def test_ends_the_prefetch_otherwise(self) -> None:
+        self.begin(more=100)
+        self.assertEqual((self.reserve.next(0.05), self.reserve.deadline), (None, SLOW_SECONDS))
+        self.reserve.clear()
+        self.reserve.handled(0.001, 0.001)
+        self.reserve.add([mock.Mock(group="quick", last_attempt=False)], 1, math.inf, 0.2)
+        self.assertEqual(self.reserve.wanted(2), (5, 0))
 
 
 class Workers(unittest.IsolatedAsyncioTestCase):

@@ -193,7 +193,7 @@ export class Worker {
   private receive(batch: Batch): void {
     const {count = 0, prefetch = 0, isOutdated = false, isAwaited = false} = this.taking ?? {};
     this.taking = undefined;
-    this.reserve.add(batch, count, now() - Math.max(sharedNow() - batch.at, 0));
+    this.reserve.add(batch, {count, prefetch}, now() - Math.max(sharedNow() - batch.at, 0));
     if (isOutdated) return this.giveBack(this.reserve.clear());
     if (count > prefetch) this.owesStart = batch.tasks.length > 0;
     if (isAwaited && now() < this.reserve.deadline) void this.beginSome();
@@ -240,7 +240,7 @@ export class Worker {
   private async beginSome(): Promise<void> {
     const until = Math.min(now() + SLICE, this.reserve.deadline);
     await undefined;  // from a microtask, the next tick comes after all other microtasks
-    for (let next; this.phase === "working" && this.running.size < this.concurrency && (next = this.reserve.next());) {
+    for (let next; this.phase === "working" && this.running.size < this.concurrency && (next = this.reserve.next(now()));) {
       const began = now(), hadBlocked = this.hasBlocked;
       this.inNewContext(this.begin.bind(this, next));
       await new Promise<void>((resolve) => nextTick(resolve));
@@ -279,6 +279,7 @@ export class Worker {
     const attempt = new Attempt(leased, this.surroundings), token = leased.lease_token;
     const running: Running = {attempt, token, began: now(), finishedBefore: this.finished, state: "running"};
     this.running.set(token, running);
+    this.reserve.groups.began(attempt.group);
     this.owesStart = false;
     const limit = leased.time_limit && millisecondsIn(leased.time_limit);
     if (limit && limit < 2 ** 31) {
@@ -305,6 +306,7 @@ export class Worker {
   private finish(running: Running, outcome?: Outcome): void {
     cancel(running.timer);
     this.running.delete(running.token);
+    this.reserve.groups.ended(running.attempt.group, now() - running.began);
     this.schedule();
     if (outcome) {
       const group = running.attempt.group;

@@ -6,7 +6,8 @@ import {readFileSync} from "node:fs";
 import {createRequire} from "node:module";
 
 const [tables, built] = process.argv.slice(2);
-const [policy, {errorOf}, {compare}] = ["policy", "errors", "ranking"].map((name) => createRequire(`${built}/`)(`./dist/node/${name}.js`));
+const [policy, {errorOf}, {compare}, {GroupSpeeds}] = ["policy", "errors", "ranking", "group_speeds"]
+  .map((name) => createRequire(`${built}/`)(`./dist/node/${name}.js`));
 
 function rows(table, kind = String) {
   const lines = readFileSync(`${tables}/${table}.txt`, "utf8").trim().split("\n");
@@ -29,6 +30,11 @@ for (const [patience, slots, time, tasks] of rows("short_reserves", Number)) {
 }
 for (const [slots, inHand, reserve, count, prefetch] of rows("dequeues", Number)) {
   assert.deepEqual(policy.tasksWanted(slots, inHand, reserve), {count, prefetch});
+}
+for (const [slots, prefetch, start, ...events] of rows("group_speeds")) {
+  const groups = new GroupSpeeds(Number(slots)), methods = {"+": "began", "=": "ended", "!": "keptWaiting"};
+  for (const event of events) groups[methods[event[1]]](event[0], Number(event.slice(2)));
+  assert.deepEqual([groups.allowsPrefetch(), groups.allowsStart("a")], [prefetch === "yes", start === "yes"], events.join(" "));
 }
 for (const [code, reason, ...steps] of rows("refusals")) {
   const details = reason === "-" ? [] : [{domain: "fila", reason}, reason === "QUEUE_FULL" ? {retry_delay: "1s"} : {}];

@@ -331,7 +331,7 @@ class _Shift:
         if self._take_outdated:
             return self._give_back(tasks)
         patience = min(map(_policy.patience, response.tasks), default=math.inf)
-        deadline = self._prefetch_buffer.add(tasks, wanted, patience, now)
+        deadline = self._prefetch_buffer.add(tasks, wanted, patience, now, prefetch)
         self._begin(now)
         if self._prefetch_buffer:
             asyncio.get_running_loop().call_later(deadline - now, self._return_late_tasks, deadline)
@@ -394,7 +394,9 @@ class _Shift:
             return
         starts, unbegun = Starts(self._prefetch_buffer.patience), []
         while self._prefetch_buffer and self._busy_slots() < self._worker.concurrency and not self._stopping:
-            task = self._prefetch_buffer.next()
+            task = self._next_task(now)
+            if task is None:
+                break
             if _clock.now() >= min(task.leased_until, task.time_limit_at):
                 unbegun.append(task)  # after an outage, the cluster may still keep its lease
                 continue
@@ -405,8 +407,16 @@ class _Shift:
                 unbegun.append(task)
                 self._fail(error)
             else:
+                self._prefetch_buffer.groups.began(task.group)
                 self._start_job(self._finish(self._running[task], now))
         self._give_back(unbegun)
+
+    def _next_task(self, now: float) -> Optional[Task]:
+        buffer = self._prefetch_buffer
+        deadline, task = buffer.deadline, buffer.next(now)
+        if task is None and buffer.deadline < deadline:
+            asyncio.get_running_loop().call_later(buffer.deadline - now, self._return_late_tasks, buffer.deadline)
+        return task
 
     def _interrupt(self, task: Task) -> None:
         """The cluster has ended the attempt, and counted it."""
@@ -429,6 +439,7 @@ class _Shift:
             self._interrupt(task)
         del self._running[task]
         value, error = attempt.take_outcome()
+        self._prefetch_buffer.groups.ended(task.group, None if value is UNBEGUN else attempt.seconds)
         if value is UNBEGUN:
             self._give_back([task])
             return self._begin(_clock.now())

@@ -5,8 +5,11 @@
 // The rule: the tasks of a dequeue begin by its deadline, or the whole reserve goes back, so tasks never overtake each
 // other. To make returns rare, the reserve is no longer than the least patient of the recent tasks allows (policy.ts).
 // client/cpp/work/short_reserve.h has the same rule.
+//
+// An automatic reserve also keeps the groups' shares of the slots (group_speeds.ts).
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.Reserve = void 0;
+const group_speeds_js_1 = require("./group_speeds.js");
 const keeper_messages_js_1 = require("./keeper_messages.js");
 const policy_js_1 = require("./policy.js");
 const WORK = 100; // an automatic reserve lasts about this long
@@ -26,25 +29,30 @@ class Reserve {
         this.patience = Infinity; // the least of the recent tasks
         this.tasksLeft = 0; // until that no longer counts
         this.awaitsSlot = false; // prefetching is of no use until a slot is free
+        this.hasPrefetched = false; // since it was last empty. Otherwise, the node chose each task for a free slot
+        this.trialEnds = Infinity; // the first task waits until then for its group to prove quick
+        this.groups = new group_speeds_js_1.GroupSpeeds(slots);
     }
     get length() {
         return this.waiting.length;
     }
     /** When it must go back. */
     get deadline() {
-        return this.waiting.reduce((first, each) => Math.min(first, each.until), Infinity);
+        return this.waiting.reduce((first, each) => Math.min(first, each.until), this.trialEnds);
     }
     wanted(running) {
         const { slots, perTask } = this, inHand = running + this.length, pace = (0, policy_js_1.reserveFor)(WORK, slots, perTask);
         let size = this.prefetch ?? (pace < AUTOMATIC_LEAST ? 0 : Math.min(pace, this.backlog, AUTOMATIC_MOST));
         // Handlers share a thread, so they count as one quicker slot, and the tasks for the other slots wait for it too.
         size = Math.min(size, Math.max((0, policy_js_1.reserveWithin)(this.patience, 1, perTask && perTask / slots) - (slots - 1), 0));
-        return (0, policy_js_1.tasksWanted)(slots, inHand, this.awaitsSlot && inHand >= slots ? 0 : size);
+        const wanted = (0, policy_js_1.tasksWanted)(slots, inHand, this.awaitsSlot && inHand >= slots ? 0 : size);
+        return wanted.prefetch && this.prefetch === undefined && !this.groups.allowsPrefetch() ? (0, policy_js_1.tasksWanted)(slots, inHand, 0) : wanted;
     }
-    /** The answer to a dequeue for `wanted` tasks, which the keeper got at `since`. */
-    add({ tasks, claims }, wanted, since) {
+    /** The answer to a dequeue, which the keeper got at `since`. */
+    add({ tasks, claims }, { count, prefetch }, since) {
+        this.hasPrefetched = (this.prefetch === undefined && tasks.length > count - prefetch) || (this.hasPrefetched && this.length > 0);
         const patience = (0, policy_js_1.patienceOf)(tasks), until = since + (0, policy_js_1.waitMost)(patience, this.prefetch);
-        this.backlog = Math.max(tasks.length === wanted ? this.backlog : 0, 4 * tasks.length);
+        this.backlog = Math.max(tasks.length === count ? this.backlog : 0, 4 * tasks.length);
         this.awaitsSlot = !tasks.length || Boolean(tasks[tasks.length - 1].last_attempt);
         this.tasksLeft -= tasks.length;
         if (patience <= this.patience || this.tasksLeft <= 0) {
@@ -54,9 +62,12 @@ class Reserve {
         }
         tasks.forEach((leased, index) => this.waiting.push({ leased, claims, index, since, until }));
     }
-    /** If the keeper has taken that task back, the rest must follow. */
-    next() {
-        const [first] = this.waiting;
+    /** For a free slot. If the keeper has taken that task back, the rest must follow. */
+    next(now) {
+        const [first] = this.waiting, isOnTrial = first && this.hasPrefetched && !this.groups.allowsStart(first.leased.group ?? "");
+        this.trialEnds = isOnTrial ? Math.min(this.trialEnds, now + group_speeds_js_1.SLOW) : Infinity;
+        if (isOnTrial)
+            return undefined;
         if (first && (0, keeper_messages_js_1.claim)(first))
             return this.waiting.shift();
         if (first)
@@ -70,12 +81,15 @@ class Reserve {
     }
     /** Takes these tasks out, and returns the lease tokens of those that the keeper has not taken back. */
     remove(isUnwanted) {
+        this.trialEnds = Infinity;
         const tokens = this.waiting.filter((each) => isUnwanted(each.leased) && (0, keeper_messages_js_1.claim)(each)).map((each) => each.leased.lease_token);
         this.waiting = this.waiting.filter((each) => !isUnwanted(each.leased));
         return tokens;
     }
     /** For a reserve that goes back. It also forgets how fast the handlers were. */
     clear() {
+        if (this.trialEnds < Infinity)
+            this.groups.keptWaiting(this.waiting[0].leased.group ?? "");
         [this.perTask, this.backlog, this.awaitsSlot] = [undefined, 0, true];
         return this.remove(() => true);
     }

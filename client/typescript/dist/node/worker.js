@@ -155,7 +155,7 @@ class Worker {
     receive(batch) {
         const { count = 0, prefetch = 0, isOutdated = false, isAwaited = false } = this.taking ?? {};
         this.taking = undefined;
-        this.reserve.add(batch, count, (0, timers_js_1.now)() - Math.max((0, keeper_messages_js_1.sharedNow)() - batch.at, 0));
+        this.reserve.add(batch, { count, prefetch }, (0, timers_js_1.now)() - Math.max((0, keeper_messages_js_1.sharedNow)() - batch.at, 0));
         if (isOutdated)
             return this.giveBack(this.reserve.clear());
         if (count > prefetch)
@@ -208,7 +208,7 @@ class Worker {
     async beginSome() {
         const until = Math.min((0, timers_js_1.now)() + SLICE, this.reserve.deadline);
         await undefined; // from a microtask, the next tick comes after all other microtasks
-        for (let next; this.phase === "working" && this.running.size < this.concurrency && (next = this.reserve.next());) {
+        for (let next; this.phase === "working" && this.running.size < this.concurrency && (next = this.reserve.next((0, timers_js_1.now)()));) {
             const began = (0, timers_js_1.now)(), hadBlocked = this.hasBlocked;
             this.inNewContext(this.begin.bind(this, next));
             await new Promise((resolve) => (0, node_clock_js_1.nextTick)(resolve));
@@ -245,6 +245,7 @@ class Worker {
         const attempt = new attempt_js_1.Attempt(leased, this.surroundings), token = leased.lease_token;
         const running = { attempt, token, began: (0, timers_js_1.now)(), finishedBefore: this.finished, state: "running" };
         this.running.set(token, running);
+        this.reserve.groups.began(attempt.group);
         this.owesStart = false;
         const limit = leased.time_limit && (0, encoding_js_1.millisecondsIn)(leased.time_limit);
         if (limit && limit < 2 ** 31) {
@@ -268,6 +269,7 @@ class Worker {
     finish(running, outcome) {
         (0, timers_js_1.cancel)(running.timer);
         this.running.delete(running.token);
+        this.reserve.groups.ended(running.attempt.group, (0, timers_js_1.now)() - running.began);
         this.schedule();
         if (outcome) {
             const group = running.attempt.group;

@@ -144,7 +144,7 @@ export class Worker {
     receive(batch) {
         const { count = 0, prefetch = 0, isOutdated = false, isAwaited = false } = this.taking ?? {};
         this.taking = undefined;
-        this.reserve.add(batch, count, now() - Math.max(sharedNow() - batch.at, 0));
+        this.reserve.add(batch, { count, prefetch }, now() - Math.max(sharedNow() - batch.at, 0));
         if (isOutdated)
             return this.giveBack(this.reserve.clear());
         if (count > prefetch)
@@ -190,7 +190,7 @@ export class Worker {
     async beginSome() {
         const until = Math.min(now() + SLICE, this.reserve.deadline);
         await undefined;
-        for (let next; this.phase === "working" && this.running.size < this.concurrency && (next = this.reserve.next());) {
+        for (let next; this.phase === "working" && this.running.size < this.concurrency && (next = this.reserve.next(now()));) {
             const began = now(), hadBlocked = this.hasBlocked;
             this.inNewContext(this.begin.bind(this, next));
             await new Promise((resolve) => nextTick(resolve));
@@ -225,6 +225,7 @@ export class Worker {
         const attempt = new Attempt(leased, this.surroundings), token = leased.lease_token;
         const running = { attempt, token, began: now(), finishedBefore: this.finished, state: "running" };
         this.running.set(token, running);
+        this.reserve.groups.began(attempt.group);
         this.owesStart = false;
         const limit = leased.time_limit && millisecondsIn(leased.time_limit);
         if (limit && limit < 2 ** 31) {
@@ -247,6 +248,7 @@ export class Worker {
     finish(running, outcome) {
         cancel(running.timer);
         this.running.delete(running.token);
+        this.reserve.groups.ended(running.attempt.group, now() - running.began);
         this.schedule();
         if (outcome) {
             const group = running.attempt.group;
