@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """Runs a seeded mix of rates, pollers, keys and stalls with each client, and checks the starts of its handlers.
 
-A test is named Fairness/CLIENT.KIND.SeedN. A seed repeats the mix, but not the timing.
+A test is named Fairness/CLIENT.KIND.SeedN. A seed repeats the mix, but not the timing. The stories of long_tasks.py
+are named Fairness/CLIENT.LongTasks.STORY.
 """
 
 import argparse
@@ -15,12 +16,15 @@ import sys
 import tempfile
 import threading
 import traceback
+from collections.abc import Callable
 
 sys.path += [f"{sys.path[0]}/../..", f"{sys.path[0]}/../../behaviour"]
 
 import clients
+import long_tasks
 import mix as mixes
 from harness import PROGRAMS, Failed, Skipped, run, wait_until
+from harness.runner import camel_case
 from mix import Mix, Task
 from queues import Queue
 from stage import Node, Stage
@@ -108,14 +112,19 @@ def prepared(client: str, folder: pathlib.Path) -> functools.partial:
     return clients.ALL[client](PROGRAMS, folder)
 
 
-def play(client: str, kind: str, seed: int, shared: Stage, node: Node) -> None:
+def play_mix(client: str, kind: str, seed: int, node: Node, name: str, library: clients.Library) -> None:
+    one = Play(node, name, mixes.KINDS[kind](random.Random(f"{seed} {client}")))
+    one.watch(library.worker(node.address, name, prefetch=PREFETCH[client]))
+
+
+def play(client: str, kind: str, seed: int, story: Callable[[Node, str, clients.Library], None], shared: Stage,
+         node: Node) -> None:
     stage = Stage(PROGRAMS, shared.folder.parent / f"{client}-{kind.lower()}-{seed}")
     try:
         with PREPARING[client]:
             new_client = prepared(client, shared.folder)
         with stage:
-            one = Play(node, stage.queue, mixes.KINDS[kind](random.Random(f"{seed} {client}")))
-            one.watch(new_client(stage).worker(node.address, stage.queue, prefetch=PREFETCH[client]))
+            story(node, stage.queue, new_client(stage))
     except Skipped:
         raise
     except Exception:
@@ -133,9 +142,15 @@ def main() -> None:
     folder = pathlib.Path(tempfile.mkdtemp(prefix="fila-fairness-"))
     with Stage(PROGRAMS, folder / "shared") as shared:
         node = shared.node()
-        tests = {f"Fairness/{client}.{kind}.Seed{seed}": functools.partial(play, client, kind, seed, shared, node)
+        tests = {f"Fairness/{client}.{kind}.Seed{seed}": functools.partial(
+                     play, client, kind, seed, functools.partial(play_mix, client, kind, seed), shared, node)
                  for seed in range(options.seed, options.seed + options.seeds)
                  for client in PREFETCH for kind in mixes.KINDS}
+        for story in long_tasks.STORIES:
+            kind = f"LongTasks.{camel_case(story.__name__)}"
+            for client in PREFETCH:
+                test = functools.partial(play, client, kind, options.seed, story, shared, node)
+                tests[f"Fairness/{client}.{kind}"] = test
         code = run(tests, jobs=len(PREFETCH) * len(mixes.KINDS), patterns=options.patterns)
     if code == 0:
         shutil.rmtree(folder)
