@@ -30,6 +30,8 @@ measure $here/compare/run --no-build --rounds 3 --seconds 8 --systems fila,rabbi
 measure $here/service.py --chart docs/pictures/service.svg
 measure $here/history.py
 measure on_cluster $here/group_rate.py --concurrency 1 --beside nothing ungrouped --handler-ms 0 10 --prefetch default
+measure $here/group_share.py
+measure $here/group_share.py --other-groups 100000 --orders slow-first steady
 measure $here/applications/run.py
 measure $here/outbox.py
 measure $here/typescript.py

@@ -30,7 +30,7 @@ func must[T any](value T, err error) T {
 // An empty argument becomes zero, which means the default in all of the package.
 func number(text string) int { return must(strconv.Atoi(cmp.Or(text, "0"))) }
 
-func seconds(text string) time.Duration { return time.Duration(number(text)) * time.Second }
+func seconds(text string) time.Duration { return must(time.ParseDuration(cmp.Or(text, "0") + "s")) }
 
 func show(receipt fila.Receipt) { fmt.Println(receipt.TaskID, cmp.Or(receipt.FirstState, "new")) }
 

@@ -62,7 +62,7 @@ def begin(task):
     if verb == "report":
         THREADS.submit(report, task)
         return 3600
-    return int(number) if verb == "sleep" else 3600 if verb == "hang" and task.attempt <= int(number) else 0
+    return float(number) if verb == "sleep" else 3600 if verb == "hang" and task.attempt <= int(number) else 0
 
 
 def outcome(task):
@@ -141,13 +141,13 @@ def handle_on_thread(task):
         return asyncio.run(resume(task))
     while payload_of(task) == "stuck":
         time.sleep(3600)
-    while time.monotonic() < end:
+    while (left := end - time.monotonic()) > 0:
         if task.lease_lost:
             log(f"stops {task.id}")
             if task.text == "quit":
                 return None
             raise RuntimeError("stopped")
-        time.sleep(0.05)
+        time.sleep(min(left, 0.05))
     return outcome(task)
 
 
