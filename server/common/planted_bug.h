@@ -66,6 +66,8 @@ enum class PlantedBug : uint8_t {
   kKeyOverlaps,                // in the task state: two tasks with one key are leased at a time
   kRetryRevives,               // in the task state: the retry of an earlier call brings a cancelled task back
   kParentAbandoned,            // in the task state: a set is abandoned while a set inside it is unfinished
+  kSharesIgnored,              // in the task state: groups take turns, however many tasks they hold
+  kResumingIgnoresPause,       // in the task state: a task that resumes is delivered while its group is paused
   kConfigCountsAtOnce,         // a CONFIG makes voters before it is committed
   kNomineeKeepsQuorum,         // a nominee takes the size of its quorum from its own log, whatever it learns
   kHeartbeatLacksVoters,       // heartbeats don't carry the committed CONFIG

@@ -25,10 +25,16 @@ namespace build = queue::testing;
 // Applies random commands to one small queue.
 class RestlessQueue {
  public:
-  explicit RestlessQueue(uint64_t seed) : random_(seed), controls_(seed % 3 != 0) {}
+  enum class Tasks : uint8_t { kShort, kLong };
+
+  RestlessQueue(uint64_t seed, Tasks tasks) : random_(seed), controls_(seed % 3 != 0), long_(tasks == Tasks::kLong) {
+    if (seed % 4 == 0) queue_.set_apply_version(queue::kApplyVersionOldest);
+  }
 
   // Throws Violation.
   void Step() {
+    if (random_.Chance(0.02)) queue_.set_apply_version(queue::kApplyVersion);
+    if (random_.Chance(0.05)) queue_.RestartTwin();
     const Micros after = random_.Chance(0.12) ? SpanBelow(3) : kMillisecond;
     const storage::v1::CommandResult result = queue_.Apply(after, NextCommand());
     for (const auto& task : result.lease().tasks()) leases_.push_back(task);
@@ -47,7 +53,7 @@ class RestlessQueue {
       const Micros duration = kSecond + SpanBelow(5);
       return build::LeaseUpTo(1 + Below(3), "", worker_id, duration);
     }
-    if (kind < 15) return EndLease();
+    if (kind < 15) return long_ && random_.Chance(0.7) ? SaveCheckpoint() : EndLease();
     if (kind > 15 && Controls(0.6)) return ChangeGroups();
     return kind == 15 ? Operate() : ChangeSetting();
   }
@@ -72,8 +78,36 @@ class RestlessQueue {
     return task;
   }
 
+  const storage::v1::LeasedTaskOutcome& RecentLease() {
+    return leases_.at(leases_.size() - 1 - Below(std::min<size_t>(leases_.size(), 5)));
+  }
+
+  // With an extension, a snooze or a release. The checkpoint is not always new.
+  build::Command SaveCheckpoint() {
+    const auto& task = RecentLease();
+    build::Command command;
+    storage::v1::Lease* lease = nullptr;
+    if (random_.Chance(0.4)) {
+      command = build::Extend(task.task_id(), task.token(), kMillisecond + SpanBelow(2));
+      command.mutable_extend()->set_call(++changes_);
+      Mark(changes_, command.mutable_extend());
+      lease = command.mutable_extend()->mutable_leases(0);
+    } else if (random_.Chance(0.5)) {
+      command = build::Nack(task.task_id(), task.token(), random_.Chance(0.1) ? SpanBelow(2) : 0);
+      command.mutable_nack()->set_snooze(true);
+      lease = command.mutable_nack()->mutable_leases(0);
+    } else {
+      command = build::Release(task.task_id(), task.token());
+      command.mutable_release()->set_by_holder(true);
+      command.mutable_release()->set_begun(random_.Chance(0.8));
+      lease = command.mutable_release()->mutable_leases(0);
+    }
+    lease->set_checkpoint(random_.Chance(0.8) ? absl::StrCat(++changes_) : task.checkpoint());
+    return command;
+  }
+
   build::Command EndLease() {
-    const auto& task = leases_.at(leases_.size() - 1 - Below(std::min<size_t>(leases_.size(), 5)));
+    const auto& task = RecentLease();
     if (random_.Chance(0.4)) return build::Ack(task.task_id(), task.token());
     if (random_.Chance(0.3)) return build::Release(task.task_id(), task.token());
     build::Command command = build::Nack(task.task_id(), task.token(), random_.Chance(0.5) ? SpanBelow(5) : 0);
@@ -114,8 +148,8 @@ class RestlessQueue {
     if (kind < 2) settings->set_ordered_groups(random_.Chance(0.5));
     if (kind == 2 || kind == 3) settings->set_max_leased_per_group(Below(4));
     if (kind == 4) settings->set_max_leased(random_.Chance(0.5) ? Below(5) : 0);
-    if (kind == 5) settings->set_max_attempts(random_.Chance(0.5) ? 2 + Below(2) : 0);
-    if (kind == 6) settings->set_deliveries_per_1000s(random_.Chance(0.3) ? 2000 : 0);
+    if (kind == 5) settings->set_max_attempts(random_.Chance(0.5) ? 2 + Below(long_ ? 5 : 2) : 0);
+    if (kind == 6) settings->set_deliveries_per_1000s(random_.Chance(long_ ? 0.6 : 0.3) ? 2000 : 0);
     if (kind == 7) settings->set_deliveries_paused(random_.Chance(0.12));
     if (kind == 6 && Controls(0.5)) *settings->mutable_rate_detail() = DrawRateDetail(&random_);
     if (kind == 8) settings->set_default_ttl_us(random_.Chance(0.5) ? SpanBelow(20) : 0);
@@ -128,6 +162,7 @@ class RestlessQueue {
 
   Random random_;
   const bool controls_;  // as in ClientProfile
+  const bool long_;
   LoneQueue queue_;
   uint32_t added_ = 0;
   uint32_t changes_ = 0;
@@ -136,8 +171,15 @@ class RestlessQueue {
 
 TEST(HoldCheck, TasksSayWhatDequeuesDoWhileSettingsKeepChanging) {
   for (uint64_t seed = flags().first_seed; seed < flags().first_seed + 1500; ++seed) {
-    RestlessQueue queue(seed);
+    RestlessQueue queue(seed, RestlessQueue::Tasks::kShort);
     for (int step = 0; step < 160; ++step) ASSERT_NO_THROW(queue.Step()) << "seed " << seed;
+  }
+}
+
+TEST(HoldCheck, TasksThatResumeSayWhatDequeuesDo) {
+  for (uint64_t seed = flags().first_seed; seed < flags().first_seed + 1000; ++seed) {
+    RestlessQueue queue(seed, RestlessQueue::Tasks::kLong);
+    for (int step = 0; step < 240; ++step) ASSERT_NO_THROW(queue.Step()) << "seed " << seed;
   }
 }
 

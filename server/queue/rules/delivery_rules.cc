@@ -85,7 +85,12 @@ std::optional<uint64_t> DeliveryRules::StartsInGroup(const CachedQueue& queue, s
   return std::max<uint64_t>(1, group.bucket.At(*now_us_, GroupRate(queue, group)).Allows(*now_us_));
 }
 
+bool DeliveryRules::StopsResuming(const CachedQueue& queue, std::string_view group) {
+  return ReadGroup(queue, group).stopped() && !Planted(PlantedBug::kResumingIgnoresPause);
+}
+
 Share DeliveryRules::ShareOf(const CachedQueue& queue, uint32_t number, const LaneRow& lane) {
+  if (Planted(PlantedBug::kSharesIgnored)) return {};
   uint64_t held = lease_index_->LeasedIn(number);
   if (lane.group.empty()) held += lease_index_->LeasedInLine(queue.row.number);
   if (lane.lanes != 0) {

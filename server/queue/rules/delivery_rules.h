@@ -84,6 +84,8 @@ class DeliveryRules {
   std::optional<uint64_t> RoomInGroup(const CachedQueue& queue, uint32_t number, const LaneRow& lane);
   // The same by its rate, pause and snooze alone.
   std::optional<uint64_t> StartsInGroup(const CachedQueue& queue, std::string_view name);
+  // Whether the group is paused or snoozed. Its rate does not hold back a task that resumes.
+  bool StopsResuming(const CachedQueue& queue, std::string_view group);
   // Whether a suspect of this lane can be leased.
   bool HasRoomForSuspect(const CachedQueue& queue, uint32_t number);
   // RoomInGroup and HasRoomForSuspect by the group's order and limit alone, whatever its rate is, and even if it is closed.

@@ -32,7 +32,7 @@ ResumingLane ReadResumingLane(DeliveryRules& rules, const CachedQueue& queue, ui
   std::string bytes;
   const LaneRow lane = rules.ReadLane(number, &bytes);
   ResumingLane facts{.priority = lane.priority, .group = std::string(lane.group)};
-  facts.open = !rules.ReadGroup(queue, lane.group).stopped() && rules.PlacesInGroup(queue, number, lane) != uint64_t{0};
+  facts.open = !rules.StopsResuming(queue, lane.group) && rules.PlacesInGroup(queue, number, lane) != uint64_t{0};
   if (!facts.open || !rules.IsOrdered(queue, lane)) return facts;
   facts.open = lane.rotation.tasks == 0 && rules.LaneAhead(lane) == 0;
   facts.only = FirstInOrder(rules.table(), number, lane);

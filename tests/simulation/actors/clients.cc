@@ -54,7 +54,7 @@ std::string SerializedEnqueue(const Call& call, const Wish& wish, Micros dedup_w
 }
 
 template <typename List>
-void FillUpdate(const Call& call, List* list) {
+void FillUpdate(const Call& call, const Wish& wish, List* list) {
   list->set_queue(call.queue);
   for (const TaskRef& task : call.tasks) {
     storage::v1::Lease* lease = list->add_leases();
@@ -62,6 +62,7 @@ void FillUpdate(const Call& call, List* list) {
     lease->set_token(task.token);
     lease->set_worker_id(call.worker_id);
     if (call.marker % kUpdatesPerCheckpoint == 0) lease->set_checkpoint(absl::StrCat(call.marker));
+    if (!wish.checkpoint.empty()) lease->set_checkpoint(wish.checkpoint);
   }
   Mark(call.marker, list);
 }
@@ -84,15 +85,16 @@ std::string SerializedUpdate(const Call& call, const Wish& wish) {
       Mark(call.marker, BodyOf(&command));
       break;
     case CallKind::kAck:
-      FillUpdate(call, command.mutable_ack());
+      FillUpdate(call, wish, command.mutable_ack());
       break;
     case CallKind::kNack:
       if (call.not_begun) {
-        FillUpdate(call, command.mutable_release());
+        FillUpdate(call, wish, command.mutable_release());
         command.mutable_release()->set_by_holder(true);
+        command.mutable_release()->set_begun(wish.begun);
         break;
       }
-      FillUpdate(call, command.mutable_nack());
+      FillUpdate(call, wish, command.mutable_nack());
       command.mutable_nack()->set_delay_us(wish.delay);
       command.mutable_nack()->set_reject(call.marker % kNacksPerReject == 0);
       command.mutable_nack()->set_stack_trace(std::string(call.marker % 8, '.'));
@@ -112,7 +114,7 @@ std::string SerializedUpdate(const Call& call, const Wish& wish) {
       Mark(call.marker, command.mutable_redrive());
       break;
     default:
-      FillUpdate(call, command.mutable_extend());
+      FillUpdate(call, wish, command.mutable_extend());
       if (call.marker % kExtensionsPerSilence != 0) {
         command.mutable_extend()->mutable_leases(0)->mutable_progress()->set_done(call.marker);
       }

@@ -39,11 +39,13 @@ struct Wish {
   uint64_t lamport = 0;          // read: the client's Lamport time
   storage::v1::Command command;  // operate; redrive: the fields for another queue
   Call::Removes removes = Call::Removes::kNothing;
-  bool not_begun = false;
-  bool snooze = false;       // nack
-  bool whole_group = false;  // nack
-  Micros max_delay = 0;      // enqueue
-  uint32_t request = 0;      // enqueue
+  bool not_begun = false;       // nack: it is a release
+  bool begun = false;           // such a release says that its handler has run after all
+  std::string checkpoint = {};  // nack, extend
+  bool snooze = false;          // nack
+  bool whole_group = false;     // nack
+  Micros max_delay = 0;         // enqueue
+  uint32_t request = 0;         // enqueue
 };
 
 // The client number of the operator.

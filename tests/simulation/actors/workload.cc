@@ -97,7 +97,8 @@ Wish Workload::Choose(int client) {
   } else if (random().Chance(profile().operate)) {
     wish = ChooseOperation(client);
   } else if (!me.held.empty() && random().Chance(0.7)) {
-    wish = ChooseUpdate(client);
+    const bool is_long = profile().long_steps > 0 && random().Chance(profile().long_steps);
+    wish = is_long ? ChooseLongStep(client) : ChooseUpdate(client);
   } else if (!me.old.empty() && random().Chance(profile().stale)) {
     wish.kind = CallKind::kAck;
     const Held& old = random().Pick(me.old);
@@ -496,7 +497,7 @@ void Workload::Learn(User* me, const Call& call) {
   if (call.ending != Ending::kDone && !call.request_id.empty()) me->unanswered = me->last;
   if (call.ending != Ending::kDone) return;
   for (const storage::v1::LeasedTaskOutcome& task : call.result.lease().tasks()) {
-    const Held lease{call.queue, task.task_id(), task.token(), task.set()};
+    const Held lease{call.queue, task.task_id(), task.token(), task.set(), task.checkpoint()};
     if (!draining_ && random().Chance(profile().keep)) {
       me->old.push_back(lease);
     } else {

@@ -32,6 +32,7 @@ class Workload : public Clients::Listener {
     std::string task_id;
     uint64_t token = 0;
     std::string set;
+    std::string checkpoint;
   };
   struct User {
     std::vector<Held> held;
@@ -73,6 +74,7 @@ class Workload : public Clients::Listener {
   // True with this probability, but only in a world whose clients use controls.
   bool Controls(double probability) { return profile().controls > 0 && random().Chance(probability); }
   void MaybeSnooze(Wish* wish);
+  Wish ChooseLongStep(int client);
   void MaybeAddKey(TaskRef* task);
   void AddControls(Wish* enqueue);
   void MaybeShareKey(storage::v1::TaskToAdd* task);

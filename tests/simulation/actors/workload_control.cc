@@ -1,4 +1,4 @@
-// How clients snooze and debounce tasks, and restrict groups.
+// How clients snooze, checkpoint and debounce tasks, and restrict groups.
 #include <optional>
 #include <string>
 
@@ -35,6 +35,24 @@ void Workload::MaybeSnooze(Wish* wish) {
   wish->snooze = true;
   wish->whole_group = random().Chance(0.5);
   if (random().Chance(0.7)) wish->delay = kControlDelay.Draw(&random());
+}
+
+// A step of a long task. It saves a checkpoint, and then goes on, crashes, or hands the task back.
+Wish Workload::ChooseLongStep(int client) {
+  User& me = user(client);
+  const auto held = me.held.begin() + static_cast<ptrdiff_t>(random().Below(me.held.size()));
+  if (held->checkpoint.empty() || random().Chance(0.8)) held->checkpoint = absl::StrCat(client, "-", ++me.made);
+  Wish wish{.kind = CallKind::kExtend, .queue = held->queue};
+  wish.tasks.push_back({held->task_id, "", held->token});
+  wish.checkpoint = held->checkpoint;
+  wish.lease = profile().lease.Draw(&random());
+  if (random().Chance(0.25)) return wish;
+  me.held.erase(held);
+  if (random().Chance(0.35)) return wish;
+  wish.kind = CallKind::kNack;
+  wish.snooze = random().Chance(0.5);
+  wish.not_begun = wish.begun = !wish.snooze;
+  return wish;
 }
 
 void Workload::MaybeAddKey(TaskRef* task) {
@@ -84,6 +102,7 @@ std::optional<Wish> Workload::FreeAGroup(int client, const std::string& queue) {
     reset->set_request_id(absl::StrCat("group", client, "-", ++user(client).made));
     reset->set_change_rate(true);
     reset->set_change_limit(true);
+    reset->set_change_weight(true);
     reset->set_change_pause(group.own.paused());
     return wish;
   }

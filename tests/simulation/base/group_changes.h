@@ -1,4 +1,4 @@
-// Random changes of the rates, limits and pauses of groups.
+// Random changes of the rates, limits, weights and pauses of groups.
 #ifndef FILA_TESTS_SIMULATION_BASE_GROUP_CHANGES_H_
 #define FILA_TESTS_SIMULATION_BASE_GROUP_CHANGES_H_
 
@@ -50,6 +50,8 @@ inline storage::v1::Command DrawGroupChange(Random* random, const std::string& q
     if (detailed) *change->mutable_settings()->mutable_rate_detail() = DrawRateDetail(random);
   }
   if (random->Chance(0.4)) change->mutable_settings()->set_max_leased(below(4));
+  change->set_change_weight(random->Chance(0.5));
+  if (random->Chance(0.6)) change->mutable_settings()->set_weight(below(3) + 1);
   change->mutable_settings()->set_paused(random->Chance(0.25));
   return command;
 }

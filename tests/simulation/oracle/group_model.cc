@@ -28,6 +28,8 @@ void GroupModel::Configure(const storage::v1::ConfigureGroupCommand& command, in
   group.own.set_burst(rate.burst());
   if (rate.has_rate_detail()) *group.own.mutable_rate_detail() = rate.rate_detail();
   if (limit.has_max_leased()) group.own.set_max_leased(limit.max_leased());
+  const storage::v1::GroupSettings& share = command.change_weight() ? command.settings() : before;
+  if (share.has_weight()) group.own.set_weight(share.weight());
   group.own.set_paused((command.change_pause() ? command.settings() : before).paused());
   if (command.change_pause() && !group.own.paused()) group.snoozed_until_us = 0;
   Settle(command.group(), now_us);
@@ -65,9 +67,11 @@ GroupModel::Rate GroupModel::RateOf(const std::string& name) const {
                                         : queue_rate_;
 }
 
-bool GroupModel::IsStopped(const std::string& name, int64_t now_us) const {
-  return Get(name).own.paused() || Get(name).snoozed_until_us > now_us;
+int64_t GroupModel::StoppedUntilUs(const std::string& name) const {
+  return Get(name).own.paused() ? kEndless : Get(name).snoozed_until_us;
 }
+
+bool GroupModel::IsStopped(const std::string& name, int64_t now_us) const { return StoppedUntilUs(name) > now_us; }
 
 int64_t GroupModel::Allowance(const std::string& name, int64_t now_us, int64_t span_us) const {
   const Rate rate = RateOf(name);
@@ -79,9 +83,7 @@ int64_t GroupModel::TokenUs(const std::string& name) const {
   return RepaidUs(name, (RateOf(name).burst - 1) * RateOf(name).cost);
 }
 
-int64_t GroupModel::OpensUs(const std::string& name) const {
-  return Get(name).own.paused() ? kEndless : std::max(Get(name).snoozed_until_us, TokenUs(name));
-}
+int64_t GroupModel::OpensUs(const std::string& name) const { return std::max(StoppedUntilUs(name), TokenUs(name)); }
 
 int64_t GroupModel::NeededUntilUs() const {
   int64_t until_us = 0;

@@ -3,6 +3,7 @@
 #ifndef FILA_TESTS_SIMULATION_ORACLE_GROUP_MODEL_H_
 #define FILA_TESTS_SIMULATION_ORACLE_GROUP_MODEL_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -50,6 +51,9 @@ class GroupModel {
   const Group& Get(const std::string& name) const;
   bool has_queue_rate() const { return queue_rate_.per_1000s != 0; }
   Rate RateOf(const std::string& name) const;
+  int64_t WeightOf(const std::string& name) const { return std::max<int64_t>(Get(name).own.weight(), 1); }
+  // From when it is neither paused nor snoozed.
+  int64_t StoppedUntilUs(const std::string& name) const;
   // Whether it is paused or snoozed.
   bool IsStopped(const std::string& name, int64_t now_us) const;
   // How many deliveries its rate allows from `now_us` to `span_us` later.

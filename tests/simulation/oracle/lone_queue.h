@@ -2,6 +2,10 @@
 #ifndef FILA_TESTS_SIMULATION_ORACLE_LONE_QUEUE_H_
 #define FILA_TESTS_SIMULATION_ORACLE_LONE_QUEUE_H_
 
+#include <cstdint>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/views/ready_times_cache.h"
 #include "server/queue/views/views.h"
@@ -17,8 +21,9 @@ class LoneQueue {
   // Applies the command in an entry of its own, this much later than the last one. Throws Violation.
   storage::v1::CommandResult Apply(Micros after, const storage::v1::Command& command) {
     now_us_ += after;
-    const Entry entry = log_.Batch(now_us_, {command});
+    const Entry entry = log_.Append(EntryKind::kBatch, now_us_, queue::testing::BatchOf({command}, apply_version_));
     const queue::EntryResult result = machine_.Apply(entry, queue::Results::kWanted);
+    CheckTwin(entry);
     oracle_.Committed(entry, result.results);
     oracle_.CheckCounts(table_);
     oracle_.CheckGroups(table_, machine_.lease_index());
@@ -31,9 +36,25 @@ class LoneQueue {
     return result.results.at(0);
   }
 
+  // For the next entries. It must not fall after the first one.
+  void set_apply_version(uint32_t version) { apply_version_ = version; }
+  // Replaces the twin with one that has just started from the rows. Both must write the same rows from now on.
+  void RestartTwin() {
+    twin_.reset();
+    twin_table_ = table_;
+    twin_.emplace(&twin_table_);
+  }
+
   const queue::MapTable& table() const { return table_; }
 
  private:
+  void CheckTwin(const Entry& entry) {
+    if (!twin_.has_value()) return;
+    twin_->Apply(entry, queue::Results::kNone);
+    if (twin_table_.rows() == table_.rows()) return;
+    throw Violation("a restart changes nothing", absl::StrCat("entry ", entry.header.index, " writes other rows"));
+  }
+
   void CheckRememberedTimes(const queue::Hints& hints) {
     times_.ForgetChanged(hints);
     queue::VisitQueues(table_, "", [this](std::string_view name, const queue::QueueCounts& read) {
@@ -51,6 +72,9 @@ class LoneQueue {
   queue::Hints hints_;  // what a leader would know
   queue::MapTable table_;
   queue::TaskMachine machine_{&table_};
+  queue::MapTable twin_table_;
+  std::optional<queue::TaskMachine> twin_;
+  uint32_t apply_version_ = queue::kApplyVersion;
   queue::testing::Log log_;
   Micros now_us_ = queue::testing::kStartUs;
 };

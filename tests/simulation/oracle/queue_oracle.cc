@@ -257,7 +257,7 @@ void QueueOracle::SetState(Task* task, Task::State state) {
   task->replaceable &= may_wait && apply_version_ >= queue::kApplyVersionOfOutrunDead;
   if (state == Task::State::kDead) task->died_in = task->member;
   if (state == Task::State::kDead) task->died_in_noted = apply_version_ >= queue::kApplyVersionOfLateAcks;
-  task->held = false;
+  task->held = task->advanced = task->snoozing = false;
   if (task->state == Task::State::kLeased && !task->replace_key.empty())
     freed_keys_.emplace(task->queue, task->replace_key);
   if (state == Task::State::kLeased || state == Task::State::kEnded) task->takes_late_ack = false;
@@ -266,6 +266,8 @@ void QueueOracle::SetState(Task* task, Task::State state) {
     Leave(&task->member, &Set::failed);
     if (state == Task::State::kEnded || apply_version_ < queue::kApplyVersionOfOutrunDead) task->outran_from = 0;
     task->outrun_by.clear();
+    task->resumes = false;
+    task->quick_returns = 0;
   }
   task->was_released = false;
   if (state == Task::State::kReady) returning_.insert(KeyOf(task->queue, task->id));
@@ -549,7 +551,9 @@ void QueueOracle::OnLease(const storage::v1::LeaseCommand& command, const storag
     if (outran) std::ranges::for_each(tasks_, [](auto& known) { known.second.passed = false; });
     OnLeased(command, leased, outcome.delivery());
     leased_bytes_ += leased.payload().size();
-    if (outcome.delivery() == 0) fresh.push_back(&tasks_.at(KeyOf(command.queue(), leased.task_id())));
+    if (outcome.delivery() != 0) continue;
+    fresh.push_back(&tasks_.at(KeyOf(command.queue(), leased.task_id())));
+    if (!outran) CheckShare(fresh);
   }
   for (size_t i = slots; i < fresh.size(); ++i) {
     Require(!IsLast(*fresh[i], fresh[i]->attempt), "no last attempt is prefetched", "one is task ", i, " of a dequeue");
@@ -585,7 +589,7 @@ void QueueOracle::OnLeased(const storage::v1::LeaseCommand& command, const stora
   Require(delivery == 0, kDisjoint, name, " is delivered first as delivery ", delivery);
   Require(task.expires_us == 0 || task.expires_us > now_.cluster_time_us, "no task is delivered after its ttl", name);
   Require(!queues_.at(task.queue).deliveries_paused, kPaused, name, " is delivered");
-  Require(!HasRunningTwin(task), "one task of a key runs at a time", name, " is delivered");
+  Require(!MustWaitForTwin(task), "one task of a key runs at a time", name, " is delivered");
   task.delivery = task.undelivered = 0;
   Require(task.ready_from_us <= now_.cluster_time_us, kDisjoint, name, " is leased before its delay ends");
   Require(leased.token() > task.token, kTokens, name, " gets token ", leased.token(), " after ", task.token);
@@ -603,12 +607,13 @@ void QueueOracle::OnLeased(const storage::v1::LeaseCommand& command, const stora
           kTruth, "it is wrong whether ", name, " may wait in a reserve");
   CheckTurn(task);
   SetState(&task, Task::State::kLeased);
-  CheckDelivery(&queues_.at(task.queue));
+  CheckDelivery(task, &queues_.at(task.queue));
   CheckGroupLimit(task);
   TakeFromGroup(task);
   if (!std::exchange(task.progress, "").empty()) reports_to_check_.push_back(found->first);
   task.token = leased.token();
   task.slowly_redriven = false;
+  task.blocks_key = apply_version_ >= queue::kApplyVersionOfHeldKeys;
   task.attempt = leased.attempt();
   task.worker_id = command.worker_id();
   task.request_id = command.request_id();
@@ -718,7 +723,7 @@ void QueueOracle::OnNack(const storage::v1::NackCommand& command, const storage:
       Snooze(command, &task);
       continue;
     }
-    task.suspect = false;
+    task.suspect = task.resumes = false;
     const bool backs_off = command.backoff() && apply_version_ >= queue::kApplyVersionOfBackoffs;
     EndAttempt(&task, now_.cluster_time_us + (backs_off ? BackoffOf(task) : command.delay_us()),
                command.reject() || IsLast(task, task.attempt));
@@ -737,6 +742,7 @@ void QueueOracle::OnExtend(const storage::v1::ExtendCommand& command, const stor
       queue::KeepNewest(marker, queue::kExtensionsKeptMax, &task.extended);
       task.no_retry |= no_retry;
       KeepCheckpoint(command.leases(i), &task);
+      AcquitIfAdvanced(&task);
       if (command.leases(i).has_progress() && apply_version_ >= queue::kApplyVersionOfProgress) {
         task.progress = ShortText(command.leases(i).progress());
       }
@@ -799,11 +805,15 @@ void QueueOracle::OnRelease(const storage::v1::ReleaseCommand& command,
     if (!current) continue;
     KeepCheckpoint(lease, task);
     if (command.by_holder() && apply_version_ >= queue::kApplyVersionOfKeptReleases) task->released.insert(task->token);
+    const bool took_token = !task->resumes;
+    AcquitIfAdvanced(task);
+    if (command.begun() || task->advanced) HandBack(task);
+    task->resumes &= task->released.size() <= queue::kReleasesInPlaceMax;
     SetState(task, Task::State::kReady);
     task->ready_from_us = 0;
     task->was_released = task->released.size() <= queue::kReleasesInPlaceMax;
     --task->attempt;
-    if (!command.begun() && apply_version_ >= queue::kApplyVersionOfRefunds) Refund(*task);
+    if (!command.begun() && took_token && apply_version_ >= queue::kApplyVersionOfRefunds) Refund(*task);
     ExpireIfLate(task);
   }
 }

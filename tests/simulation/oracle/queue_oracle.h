@@ -47,7 +47,7 @@ class QueueOracle {
   // Checks how many waiting, leased and dead tasks each queue has, and what sets, schedules and leases show. `table` is
   // the task state after the newest entry.
   void CheckCounts(const queue::Table& table) const;
-  // The same for the groups and the demand of each queue that has restricted a group.
+  // The same for the failed tasks of groups, and for the groups and the demand of each queue that has restricted one.
   void CheckGroups(const queue::Table& table, const queue::LeaseIndex& lease_index) const;
   // Checks that a leader with these hints, from after the newest entry, serves a waiting dequeue when a group opens.
   void CheckHints(const queue::Hints& hints) const;
@@ -157,6 +157,11 @@ class QueueOracle {
     bool passed = false;          // the last delivery of its lane came from the other side
     std::string progress;         // of the newest lease, as text
     std::string checkpoint;
+    bool advanced = false;        // its live lease has saved a new checkpoint
+    bool resumes = false;         // it waits to go on from there, or was leased to do so
+    int quick_returns = 0;        // in a row
+    bool blocks_key = false;      // its newest lease began under a version that keeps a key's tasks apart
+    bool snoozing = false;        // it has waited since a snooze
     bool brought_back = false;    // has a key, and took the id of a cancelled task; replaced: so did its successor
     bool displaced = false;       // replaced by a task that was brought back
     bool held = false;            // until `ready_from_us`, or until the lease of another task with its key ends
@@ -228,6 +233,7 @@ class QueueOracle {
     std::map<uint64_t, Task*> dead;  // by place
     GroupModel groups;
     bool had_keys = false;
+    bool was_purged = false;        // and may not be swept yet
     int64_t groups_changed_us = 0;  // by an operator
     int64_t groups_gone_us = 0;     // the newest batch in which the nodes may have forgotten one of them
 
@@ -281,6 +287,7 @@ class QueueOracle {
   // For one that was not begun.
   void Refund(const Task& task);
   void CheckGroupPage(const GroupModel& groups, const storage::v1::GroupPage& page) const;
+  void CheckFailureCounts(const std::string& name, const storage::v1::GroupPage& page) const;
   void CheckDemand(const std::string& name, uint64_t demand) const;
   // queue_oracle_id.cc
 
@@ -313,6 +320,7 @@ class QueueOracle {
   // before the tasks of a dequeue are `leased`. Returns whether it has found a new one.
   bool FollowHolds(const storage::v1::LeaseOutcome* leased = nullptr);
   bool HasRunningTwin(const Task& task) const;
+  bool MustWaitForTwin(const Task& task) const;
   // Ends or marks the task that was its key's newest delivery. Returns whether that ends one that was ready.
   bool TakeOver(Task* task);
   std::string ReplaceKeyOf(const storage::v1::TaskToAdd& added) const;  // empty if it has none that counts
@@ -336,6 +344,28 @@ class QueueOracle {
   void Revive(Task* task, int64_t ready_from_us = 0);
   // Returns whether the other queue takes the task.
   bool Move(Task* task, const storage::v1::EnqueueCommand& to, int64_t delay_us);
+  // queue_oracle_resume.cc
+  void KeepCheckpoint(const storage::v1::Lease& lease, Task* task) const;
+  // Whether it may resume after a crash, once its attempts up to number `used` are over.
+  bool CanSpareAttempts(const Task& task, uint32_t used) const;
+  // For a leased task.
+  void AcquitIfAdvanced(Task* task) const;
+  // Decides whether a leased task resumes after its snooze of 0 or its release.
+  void HandBack(Task* task) const;
+  // Whether a ready task resumes, and no task of its ordered group is ahead of it.
+  bool PassesRates(const Task& task) const;
+  // From when its group's pause, snooze and rate let the task go.
+  int64_t GroupOpensUs(const Task& task) const;
+  // Whether the queue's rate may have held back `waiting`, but not `leased`.
+  bool MayPassForRate(const Task& leased, const Task& waiting) const;
+  // queue_oracle_share.cc
+
+  // For the last of the tasks that a dequeue has leased so far.
+  void CheckShare(const std::vector<const Task*>& so_far);
+  // At least as many as the lane of this task has waited for the current dequeue.
+  uint64_t TurnsWaited(const Task& leased);
+  // Whether the current command has found rows of purged tasks.
+  bool IsSweeping(const std::string& queue);
   // queue_oracle_set.cc
   void OnChangeSet(const storage::v1::ChangeSetCommand& command, const storage::v1::SetOutcome& outcome);
   void KeepAlive(Set* set);
@@ -407,8 +437,8 @@ class QueueOracle {
   void Remove(Task* task);
   // Whether this would be too much for the queue.
   bool IsFull(const std::string& queue, Growth growth) const;
-  // Checks the limits of a queue that has just delivered a task.
-  void CheckDelivery(Queue* queue) const;
+  // Checks the limits of a queue that has just delivered this task.
+  void CheckDelivery(const Task& task, Queue* queue) const;
   bool RemembersRefusals() const { return apply_version_ >= queue::kApplyVersionOfRefusals; }
   // Returns whether this call was refused the task before.
   bool NoteRefusal(const std::string& task, Ticket call, const std::string& queue);
@@ -419,10 +449,6 @@ class QueueOracle {
   static int64_t BackoffOf(const Task& task);
   bool IsLast(const Task& task, uint32_t attempt) const;
   // Ends an attempt without an ack.
-  void KeepCheckpoint(const storage::v1::Lease& lease, Task* task) const {
-    if (lease.has_checkpoint() && apply_version_ >= queue::kApplyVersionOfCheckpoints)
-      task->checkpoint = lease.checkpoint();
-  }
   void EndAttempt(Task* task, int64_t ready_from_us, bool dies);
   // The same at the lease's deadline.
   void EndInSilence(Task* task);

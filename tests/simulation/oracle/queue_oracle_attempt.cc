@@ -33,7 +33,8 @@ void QueueOracle::EndInSilence(Task* task) {
   task->takes_late_ack = (!task->timed_out || task->no_retry) && apply_version_ >= queue::kApplyVersionOfLateAcks;
   task->expired = true;
   task->snoozed = false;
-  task->suspect = !task->timed_out || IsLast(*task, task->attempt + 1);
+  task->resumes = !task->timed_out && task->advanced && CanSpareAttempts(*task, task->attempt);
+  task->suspect = task->timed_out ? IsLast(*task, task->attempt + 1) : !task->resumes;
   int64_t ready_from_us = 0;
   if (task->timed_out && apply_version_ >= queue::kApplyVersionOfTimeoutDelays) {
     ready_from_us = now_.cluster_time_us + BackoffOf(*task);

@@ -15,6 +15,7 @@ namespace {
 
 constexpr char kGroupChanges[] = "a group's settings change once, at one index";
 constexpr char kGroupShown[] = "a group shows its settings, and what holds it";
+constexpr char kFailuresShown[] = "a group counts its retries and dead letters";
 constexpr char kWoken[] = "the leader learns when a group opens";
 
 // 0 if the group shows no such hold.
@@ -37,7 +38,9 @@ void QueueOracle::OnConfigureGroup(const storage::v1::ConfigureGroupCommand& com
   Require(result.queue().status() == status, kGroupChanges, "it is wrong whether the queue exists");
   if (found == queues_.end()) return;
   Queue& queue = found->second;
-  queue.groups.Configure(command, now_.cluster_time_us);
+  storage::v1::ConfigureGroupCommand understood = command;
+  if (apply_version_ < queue::kApplyVersionOfShares) understood.clear_change_weight();
+  queue.groups.Configure(understood, now_.cluster_time_us);
   queue.groups_changed_us = now_.cluster_time_us;
   const storage::v1::GroupSettings& own = queue.groups.Get(command.group()).own;
   if (result.queue().group().SerializeAsString() == own.SerializeAsString()) return;
@@ -49,9 +52,12 @@ void QueueOracle::Snooze(const storage::v1::NackCommand& command, Task* task) {
   --task->attempt;
   ++task->snoozes;
   if (apply_version_ >= queue::kApplyVersionOfHarmlessSnoozes) task->suspect = false;
+  task->resumes = false;
+  if (command.delay_us() == 0) HandBack(task);
   const int64_t until_us = now_.cluster_time_us + command.delay_us();
   if (command.whole_group()) queues_.at(task->queue).groups.Snooze(task->group, until_us);
   EndAttempt(task, until_us, /*dies=*/false);
+  task->snoozing = task->state == Task::State::kReady;
   tasks_to_check_.emplace_back(KeyOf(task->queue, task->id), "a snooze is exact, and uses no attempt");
 }
 
@@ -60,6 +66,7 @@ void QueueOracle::TakeFromGroup(const Task& task) {
   GroupModel& groups = queues_.at(task.queue).groups;
   const int64_t now_us = now_.cluster_time_us;
   Require(!groups.IsStopped(task.group, now_us), "a paused or snoozed group gets no task", "task ", task.id);
+  if (task.resumes) return;
   Require(groups.Allowance(task.group, now_us) > 0, "no group gets tasks faster than its rate", "task ", task.id,
           " comes ", groups.TokenUs(task.group) - now_us, " us too early");
   groups.Deliver(task.group, now_us);
@@ -86,7 +93,7 @@ int64_t QueueOracle::DeliverableFromUs(const std::string& queue) const {
   for (const auto& [id, task] : tasks_) {
     if (task.state == Task::State::kEnded || task.queue != queue) continue;
     if (task.suspect && task.state != Task::State::kDead) return GroupModel::kEndless;
-    const int64_t opens_us = queues_.at(queue).groups.OpensUs(task.group);
+    const int64_t opens_us = GroupOpensUs(task);
     if (opens_us < from_us && IsDue(task) && !IsGroupFull(task)) from_us = opens_us;
   }
   return from_us;
@@ -108,8 +115,11 @@ void QueueOracle::CheckHints(const queue::Hints& hints) const {
 void QueueOracle::CheckGroups(const queue::Table& table, const queue::LeaseIndex& lease_index) const {
   if (!due_handled_) return;
   for (const auto& [name, queue] : queues_) {
+    if (queue.groups.all().empty() && !queue.has_lanes) continue;
+    const storage::v1::GroupPage page = queue::ReadGroups(table, lease_index, name, "").value();
+    CheckFailureCounts(name, page);
     if (queue.groups.all().empty()) continue;
-    CheckGroupPage(queue.groups, queue::ReadGroups(table, lease_index, name, "").value());
+    CheckGroupPage(queue.groups, page);
     CheckDemand(name, queue::ReadDemand(table, lease_index, name).At(now_.cluster_time_us));
   }
 }
@@ -134,17 +144,44 @@ void QueueOracle::CheckGroupPage(const GroupModel& groups, const storage::v1::Gr
   }
 }
 
+void QueueOracle::CheckFailureCounts(const std::string& name, const storage::v1::GroupPage& page) const {
+  struct Failures {
+    uint64_t retrying = 0;
+    uint64_t dead = 0;
+  };
+  std::map<std::string, Failures> expected;  // by group
+  for (const auto& [id, task] : tasks_) {
+    if (task.state == Task::State::kEnded || task.queue != name || task.group.empty()) continue;
+    const uint32_t ended_attempts = task.attempt - (task.state == Task::State::kLeased ? 1 : 0);
+    if (task.state == Task::State::kDead) {
+      ++expected[task.group].dead;
+    } else if (ended_attempts > task.attempts_forgiven && !task.snoozing) {
+      ++expected[task.group].retrying;
+    }
+  }
+  for (const storage::v1::GroupCounts& shown : page.groups()) {
+    const Failures must = expected[shown.group()];
+    expected.erase(shown.group());
+    const bool absent = !shown.has_retrying() && !shown.has_dead();
+    if (absent || (shown.retrying() == must.retrying && shown.dead() == must.dead)) continue;
+    Require(false, kFailuresShown, "'", ShortText(shown), "' must have ", must.retrying, " and ", must.dead);
+  }
+  Require(expected.empty(), kFailuresShown, "a group of ", name, " is not listed");
+}
+
 // CheckHolds covers suspects, ordered groups and the queue's own limits, but only for the tasks that go out at once.
 void QueueOracle::CheckDemand(const std::string& name, uint64_t demand) const {
   const Queue& queue = queues_.at(name);
   if (queue.was_ordered || IsHeldUp(name)) return;
   std::map<std::string, int64_t> ready;  // by group
   std::map<std::string, int64_t> leased;
+  std::map<std::string, int64_t> resuming;
   bool has_suspects = false;
   for (const auto& [id, task] : tasks_) {
     if (task.state == Task::State::kEnded || task.queue != name) continue;
     if (task.state == Task::State::kLeased) ++leased[task.group];
     if (IsDue(task)) ++ready[task.group];
+    if (IsDue(task) && task.resumes) ++resuming[task.group];
     has_suspects |= task.suspect && IsDue(task);
   }
   if (has_suspects) return;
@@ -152,7 +189,8 @@ void QueueOracle::CheckDemand(const std::string& name, uint64_t demand) const {
   for (auto [group, tasks] : ready) {
     if (queue.groups.IsStopped(group, now_.cluster_time_us)) continue;
     if (const int64_t limit = GroupLimit(name, group)) tasks = std::clamp<int64_t>(limit - leased[group], 0, tasks);
-    expected += std::min(tasks, queue.groups.Allowance(group, now_.cluster_time_us, queue::kDemandSpanUs));
+    const int64_t starts = queue.groups.Allowance(group, now_.cluster_time_us, queue::kDemandSpanUs);
+    expected += std::min(tasks, starts + resuming[group]);
   }
   Require(std::cmp_equal(demand, expected), "21 demand counts what the groups allow", "queue ", name, " has ", demand,
           " instead of ", expected);

@@ -61,11 +61,11 @@ bool QueueOracle::IsFull(const std::string& queue, Growth growth) const {
   return std::cmp_greater(bytes, limits.max_bytes());
 }
 
-void QueueOracle::CheckDelivery(Queue* queue) const {
+void QueueOracle::CheckDelivery(const Task& task, Queue* queue) const {
   const storage::v1::QueueSettings& limits = queue->limits;
   Require(limits.max_leased() == 0 || queue->leased <= limits.max_leased(), "no more tasks are leased than allowed",
           queue->leased, " tasks are leased");
-  if (limits.deliveries_per_1000s() == 0) return;
+  if (limits.deliveries_per_1000s() == 0 || task.resumes) return;
   const int64_t now_us = now_.cluster_time_us;
   queue->deliveries_us.push_back(now_us);
   const auto& all = queue->deliveries_us;
@@ -198,7 +198,7 @@ void QueueOracle::OnPurge(const storage::v1::PurgeQueueCommand& command, const s
     ++removed;
   }
   found->second.has_lanes = false;
-  found->second.may_linger = true;
+  found->second.may_linger = found->second.was_purged = true;
   Require(outcome.removed() == removed, kCancelled, outcome.removed(), " instead of ", removed);
 }
 

@@ -39,7 +39,7 @@ bool QueueOracle::IsGroupFull(const Task& task) const {
 }
 
 bool QueueOracle::MustWaitForGroup(const Task& task) const {
-  return queues_.at(task.queue).groups.OpensUs(task.group) > now_.cluster_time_us || IsGroupFull(task);
+  return GroupOpensUs(task) > now_.cluster_time_us || IsGroupFull(task);
 }
 
 void QueueOracle::CheckGroupLimit(const Task& task) const {
@@ -88,6 +88,10 @@ void QueueOracle::CheckOrder(const std::string& queue, const std::vector<const T
   for (const auto& [id, task] : tasks_) {
     if (!due_handled_ || outran || task.queue != queue || task.suspect || !IsDue(task)) continue;
     if (task.priority <= lowest || MustWaitForGroup(task)) continue;
+    const auto may_pass = [&, &waiting = task](const Task* one) {
+      return one->priority >= waiting.priority || MayPassForRate(*one, waiting);
+    };
+    if (std::ranges::all_of(leased, may_pass)) continue;
     Require(false, "higher priorities are delivered first", "task ", id, " with priority ", task.priority,
             " is passed over for ", leased.size(), " tasks, the lowest with priority ", lowest);
   }

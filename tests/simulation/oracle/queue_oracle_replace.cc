@@ -89,6 +89,15 @@ bool QueueOracle::HasRunningTwin(const Task& task) const {
   });
 }
 
+// A lease from an older version holds others only while it is its key's newest delivery.
+bool QueueOracle::MustWaitForTwin(const Task& task) const {
+  return !task.replace_key.empty() && std::ranges::any_of(tasks_, [&](const auto& known) {
+    const Task& other = known.second;
+    return other.state == Task::State::kLeased && other.blocks_key && other.replace_key == task.replace_key &&
+           other.queue == task.queue;
+  });
+}
+
 // When a task that was ready is held depends on which tasks a dequeue has looked at, so the model can't tell by itself.
 bool QueueOracle::FollowHolds(const storage::v1::LeaseOutcome* leased) {
   auto freed = std::exchange(freed_keys_, {});

@@ -18,7 +18,7 @@ void QueueOracle::PlaceReturned() {
     if (known == tasks_.end() || known->second.state != Task::State::kReady) return true;
     Task& task = known->second;
     if (!IsDue(task)) return false;
-    const bool rotates = apply_version_ >= queue::kApplyVersionOfRotations && !task.suspect &&
+    const bool rotates = apply_version_ >= queue::kApplyVersionOfRotations && !task.suspect && !task.resumes &&
                          (task.attempt - task.attempts_forgiven + task.snoozes - task.snoozes_forgiven > 1 ||
                           task.released.size() > queue::kReleasesInPlaceMax) &&
                          (task.group.empty() || !queues_.at(task.queue).ordered_groups);
@@ -31,6 +31,7 @@ void QueueOracle::PlaceReturned() {
 void QueueOracle::CheckTurn(const Task& leased) {
   if (!due_handled_ || leased.suspect) return;
   const bool ordered = !leased.group.empty() && queues_.at(leased.queue).ordered_groups;
+  if (leased.resumes && !ordered) return;  // it passes the others, and takes the turn of neither side
   const bool rotates = leased.rotating_since != 0;
   for (auto& [key, task] : tasks_) {
     if (task.state != Task::State::kReady || &task == &leased || task.priority != leased.priority) continue;

@@ -291,6 +291,7 @@ Profile DrawWithFixedVoters(uint64_t seed, size_t nodes) {
   // A short window makes it go soon. The oracle can't follow a queue that goes, and returns for a set in the same step.
   profile.clients.temporary = profile.clients.dedup_window < 400 * kMillisecond && profile.clients.sets == 0;
   if (random.Chance(0.4)) profile.clients.controls = random.Chance(0.5) ? 0.03 : 0.12;
+  if (random.Chance(profile.clients.controls > 0 ? 0.6 : 0.3)) profile.clients.long_steps = 0.4;
   return profile;
 }
 
@@ -361,6 +362,10 @@ void LimitGroups(Profile* profile) {
   profile->clients.group_limits = 0.04;
 }
 void UseControls(Profile* profile) { profile->clients.controls = 0.08; }
+void RunLongTasks(Profile* profile) {
+  UseControls(profile);
+  profile->clients.long_steps = 0.4;
+}
 void SnoozeSuspects(Profile* profile) {
   UseControls(profile);
   profile->clients.keep = 0.4;
@@ -590,6 +595,14 @@ const std::vector<NamedBug>& AllBugs() {
        {},
        SnoozeSuspects},
       {"refund_forgotten", 3, 300, "a group shows its settings", PlantedBug::kRefundForgotten, {}, UseControls},
+      {"shares_ignored", 3, 100, "a free slot goes to the group", PlantedBug::kSharesIgnored, {}, UseControls},
+      {"resuming_ignores_pause",
+       3,
+       300,
+       "a paused or snoozed group",
+       PlantedBug::kResumingIgnoresPause,
+       {},
+       RunLongTasks},
       {"old_payload_runs_last", 3, 100, "the newest payload", PlantedBug::kOldPayloadRunsLast, {}, UseControls},
       {"key_overlaps", 3, 100, "one task of a key runs", PlantedBug::kKeyOverlaps, {}, UseControls},
       // A retry that redrives its dead letter hears that it has added the task.
@@ -681,7 +694,7 @@ Profile ProfileWithout(const NamedBug& bug, uint64_t seed, size_t nodes) {
   if (bug.resize) AddResizing(&profile, &random);
   profile.clients.large_tasks = 0;  // they reveal none of these bugs
   profile.clients.temporary = false;
-  profile.clients.controls = 0;
+  profile.clients.controls = profile.clients.long_steps = 0;
   if (bug.adapt != nullptr) bug.adapt(&profile);
   return profile;
 }

@@ -124,6 +124,7 @@ struct ClientProfile {
   bool temporary = false;      // one queue is temporary, and gets few tasks
   // Of calls: changes the rate, limit or pause of groups. Unless it is 0, clients also snooze, debounce and nest sets.
   double controls = 0;
+  double long_steps = 0;  // of updates: saves a checkpoint, and perhaps hands the task back or crashes
   // Of the queues. The default is longer than any run.
   Micros dedup_window = kDedupWindowMax;
 };

@@ -196,7 +196,7 @@ bool TaskPicker::WaitsForItsGroup(const CachedQueue& queue, const TaskRow& row) 
   if (row.lane == 0) return false;
   std::string bytes;
   const LaneRow lane = rules_.ReadLane(row.lane, &bytes);
-  if (row.resumes && rules_.ReadGroup(queue, lane.group).stopped()) return true;
+  if (row.resumes && rules_.StopsResuming(queue, lane.group)) return true;
   const std::optional<uint64_t> room =
       row.resumes ? rules_.PlacesInGroup(queue, row.lane, lane) : rules_.RoomInGroup(queue, row.lane, lane);
   if (room == uint64_t{0}) return true;
