@@ -50,6 +50,12 @@ void KeepCheckpoint(const AppliedEntry& entry, const storage::v1::Lease& lease, 
   row->checkpoint = lease.checkpoint();
 }
 
+// For a leased task.
+bool DeservesAcquittal(const CachedQueue& queue, const TaskRow& row) {
+  return row.advanced && row.suspicion != Suspicion::kNone &&
+         HasAttemptsToSpare(queue, row.attempt - row.attempts_forgiven - 1);
+}
+
 // A lease's own text replaces its nack's.
 std::string_view OwnOr(const AppliedEntry& entry, const std::string& own, const std::string& shared) {
   return own.empty() || entry.version < kApplyVersionOfOwnReasons ? shared : own;
@@ -90,6 +96,7 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
               KeepNewest(row->token, kNacksKeptMax, &row->released);
             }
             KeepCheckpoint(entry_, lease, &queue->row, row);
+            if (DeservesAcquittal(*queue, *row)) leases_.Acquit(*queue, row);
             if (row->lacked_room) queue->row.growth += kWastedRunBytes;
             if (!command.release().begun() && !row->resumes) Refund(queue, *row);
             if (command.release().begun() || row->advanced) NoteHandBack(entry_.now_us, row);
@@ -243,10 +250,7 @@ void TaskMachine::ExtendLease(CachedQueue* queue, const storage::v1::Lease& leas
   if (entry_.version >= kApplyVersionOfProgress) NoteProgress(lease, row);
   if (command.no_retry() && entry_.version >= kApplyVersionOfNoRetry) row->no_retry = true;
   KeepCheckpoint(entry_, lease, &queue->row, row);
-  const uint32_t failures = row->attempt - row->attempts_forgiven - 1;
-  if (row->advanced && row->suspicion != Suspicion::kNone && HasAttemptsToSpare(*queue, failures)) {
-    leases_.Acquit(*queue, row);
-  }
+  if (DeservesAcquittal(*queue, *row)) leases_.Acquit(*queue, row);
   const int64_t before_us = row->due_us;
   leases_.SetDeadline(*queue, LeaseDuration(*queue, command), row);
   states_.Put(*queue, lease.task_id(), *row);
