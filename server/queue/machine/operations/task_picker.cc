@@ -52,14 +52,15 @@ std::vector<Candidate> TaskPicker::FindReady(CachedQueue* queue, size_t tasks_ma
   return found;
 }
 
-std::vector<Candidate> TaskPicker::FindPlain(const CachedQueue& queue, size_t tasks_max) {
+std::vector<Candidate> TaskPicker::FindPlain(const CachedQueue& queue, size_t tasks_max,
+                                             std::span<const uint64_t> resumed) {
   RotationRow rotation = queue.row.rotation;
-  if (rotation.tasks == 0) return FindInOrder(queue, tasks_max);
-  const uint64_t in_order = queue.row.plain_ready() - rotation.tasks;
+  if (rotation.tasks == 0) return FindInOrder(queue, tasks_max, resumed);
+  const uint64_t in_order = queue.row.plain_ready() - rotation.tasks - resumed.size();
   const uint64_t share =
       std::max((tasks_max + (rotation.rests ? 0 : 1)) / 2, tasks_max - std::min(tasks_max, in_order));
   std::vector<RotatingTask> rotating = ReadRotation(ledger_.table(), queue.row.number, rotation, share);
-  std::vector<Candidate> others = FindInOrder(queue, tasks_max - rotating.size());
+  std::vector<Candidate> others = FindInOrder(queue, tasks_max - rotating.size(), resumed);
   rotation.tasks = rotating.size();
   std::vector<Candidate> found;
   for (auto other = others.begin(); found.size() < tasks_max;) {
@@ -74,9 +75,11 @@ std::vector<Candidate> TaskPicker::FindPlain(const CachedQueue& queue, size_t ta
   return found;
 }
 
-std::vector<Candidate> TaskPicker::FindInOrder(const CachedQueue& queue, size_t tasks_max) {
+std::vector<Candidate> TaskPicker::FindInOrder(const CachedQueue& queue, size_t tasks_max,
+                                               std::span<const uint64_t> resumed) {
   std::vector<Candidate> found;
-  FindReturned(queue, tasks_max, &found);
+  FindReturned(queue, tasks_max + resumed.size(), &found);
+  std::erase_if(found, [&](const Candidate& task) { return std::ranges::binary_search(resumed, task.sequence); });
   // Returned tasks before the head of the line come first. Only the rest can come from the line.
   const auto before = static_cast<size_t>(
       std::count_if(found.begin(), found.end(), [&](const Candidate& task) { return task.sequence < queue.row.head; }));
@@ -125,9 +128,9 @@ LaneInTurn TaskPicker::TasksOf(const CachedQueue& queue, uint32_t number, const 
   return tasks;
 }
 
-LaneInTurn TaskPicker::PlainTasks(const CachedQueue& queue, uint64_t tasks_max) {
-  LaneInTurn tasks{.left = std::min(tasks_max, queue.row.plain_ready()), .cursor = {}};
-  tasks.plain = FindPlain(queue, tasks.left);
+LaneInTurn TaskPicker::PlainTasks(const CachedQueue& queue, uint64_t tasks_max, std::span<const uint64_t> resumed) {
+  LaneInTurn tasks{.left = std::min(tasks_max, queue.row.plain_ready() - resumed.size()), .cursor = {}};
+  if (tasks.left > 0) tasks.plain = FindPlain(queue, tasks.left, resumed);
   std::ranges::reverse(tasks.plain);
   return tasks;
 }

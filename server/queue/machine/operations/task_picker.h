@@ -25,6 +25,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -74,9 +75,10 @@ class TaskPicker {
   class Rounds;
 
   std::vector<Candidate> FindReady(CachedQueue* queue, size_t tasks_max);
-  std::vector<Candidate> FindPlain(const CachedQueue& queue, size_t tasks_max);
+  // Leaves out the places in `resumed`, which are sorted: the dequeue has chosen them already.
+  std::vector<Candidate> FindPlain(const CachedQueue& queue, size_t tasks_max, std::span<const uint64_t> resumed = {});
   // As FindPlain, without the rotation.
-  std::vector<Candidate> FindInOrder(const CachedQueue& queue, size_t tasks_max);
+  std::vector<Candidate> FindInOrder(const CachedQueue& queue, size_t tasks_max, std::span<const uint64_t> resumed);
   void FindReturned(const CachedQueue& queue, size_t tasks_max, std::vector<Candidate>* found);
   void FindInLine(const CachedQueue& queue, size_t tasks_max, std::vector<Candidate>* found);
   // A legacy worker can only take text, so it passes over other tasks (server/frontend/legacy_json/text_dequeue.h).
@@ -89,7 +91,7 @@ class TaskPicker {
   // Whether the queue's rate allows a delivery.
   bool AllowsStart(const CachedQueue& queue) const;
   LaneInTurn TasksOf(const CachedQueue& queue, uint32_t number, const LaneRow& lane) const;
-  LaneInTurn PlainTasks(const CachedQueue& queue, uint64_t tasks_max);
+  LaneInTurn PlainTasks(const CachedQueue& queue, uint64_t tasks_max, std::span<const uint64_t> resumed = {});
   // The lane's next task, if it has one. `expected`: how many it is likely to deliver.
   std::optional<Candidate> TakeOne(LaneInTurn* lane, size_t expected);
 

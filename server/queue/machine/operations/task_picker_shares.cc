@@ -217,6 +217,7 @@ class TaskPicker::Contest {
     const ResumingTask& task = *entrant->resuming.back();
     entrant->resuming.pop_back();
     resumed_.insert(task.sequence);
+    if (task.lane == 0) resumed_in_line_.push_back(task.sequence);
     found_.push_back({.sequence = task.sequence, .task_id = task.task_id, .out_of_turn = true});
   }
 
@@ -226,11 +227,14 @@ class TaskPicker::Contest {
     if (group.starts == 0) return false;
     const uint64_t most = std::min({uint64_t{missing()}, starts_, group.places, group.starts});
     if (tasks.cursor.lane == 0 && tasks.plain.empty() && tasks.left > 0) {
-      tasks = picker_.PlainTasks(queue_, most + resumed_.size());
+      tasks = picker_.PlainTasks(queue_, most, resumed_in_line_);
     }
     const size_t expected = std::min<uint64_t>(most, missing() / std::max<size_t>(field.lanes_seen, 1));
     while (std::optional<Candidate> task = picker_.TakeOne(&tasks, expected)) {
-      if (resumed_.contains(task->sequence)) continue;
+      if (resumed_.contains(task->sequence)) {
+        tasks.rotation.rests = true;  // the tasks in order still have their turn
+        continue;
+      }
       found_.push_back(*std::move(task));
       --starts_;
       --group.starts;
@@ -247,6 +251,7 @@ class TaskPicker::Contest {
   uint32_t passes_;
   const std::vector<ResumingTask> resuming_;
   absl::flat_hash_set<uint64_t> resumed_;  // their places. They are in their lanes too
+  std::vector<uint64_t> resumed_in_line_;  // those of them that have no lane, oldest first
   absl::node_hash_map<std::string, Group> groups_;
   std::vector<Candidate> found_;
   std::vector<uint32_t> full_;       // lanes to park

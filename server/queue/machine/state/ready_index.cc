@@ -102,6 +102,7 @@ void ReadyIndex::Take(CachedQueue* queue, const Candidate& candidate, TaskRow* r
   const bool in_turn = !candidate.out_of_turn && !row->resumes;
   const bool rotates = row->position != 0;
   const auto note_side = [&](uint32_t number, RotationRow* rotation) {
+    if (row->resumes && candidate.out_of_turn) return;  // it has passed both sides, so it takes the turn of neither
     rotation->rests = rotates && !entry_.Planted(PlantedBug::kRotationFirst);
     if (rotates && in_turn) rotation->from = row->position + 1;
     if (rotates) LeaveRotation(number, *row, rotation, &ledger_);
