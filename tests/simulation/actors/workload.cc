@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/schedules/ticks.h"
+#include "tests/simulation/base/group_changes.h"
 
 namespace fila::sim {
 namespace {
@@ -173,6 +174,7 @@ Wish Workload::ChooseSeveral(int client) {
     part->set_max_attempts(profile().max_attempts);
     part->add_tasks()->set_task_id(id);
     part->mutable_tasks(0)->set_payload(wish.tasks.back().payload);
+    if (Controls(0.5)) part->mutable_tasks(0)->set_group(DrawGroup(&random()));
   }
   return wish;
 }
@@ -242,6 +244,7 @@ Wish Workload::Complete(int client, const Held& lease) {
     next->add_tasks()->set_task_id(id);
     next->mutable_tasks(0)->set_payload(wish.tasks.back().payload);
     next->mutable_tasks(0)->set_set(lease.set.empty() ? ChooseSetToJoin() : lease.set);
+    if (Controls(0.5)) next->mutable_tasks(0)->set_group(DrawGroup(&random()));
     MaybeShareKey(next->mutable_tasks(0));
   }
   return wish;

@@ -103,6 +103,7 @@ std::optional<Wish> Workload::FreeAGroup(int client, const std::string& queue) {
     reset->set_change_rate(true);
     reset->set_change_limit(true);
     reset->set_change_weight(true);
+    reset->set_change_max_tasks(true);
     reset->set_change_pause(group.own.paused());
     return wish;
   }

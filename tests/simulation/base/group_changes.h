@@ -33,6 +33,10 @@ inline storage::v1::Command DrawGroupChange(Random* random, const std::string& q
     command.mutable_configure_queue()->set_queue(queue);
     command.mutable_configure_queue()->mutable_settings()->set_group_deliveries_per_1000s(rate);
     command.mutable_configure_queue()->mutable_settings()->set_group_burst(burst);
+    if (random->Chance(0.5)) {
+      const uint32_t limit = random->Chance(0.5) ? below(8) : 0;
+      command.mutable_configure_queue()->mutable_settings()->set_max_tasks_per_group(limit);
+    }
     if (detailed)
       *command.mutable_configure_queue()->mutable_settings()->mutable_group_rate_detail() = DrawRateDetail(random);
     return command;
@@ -50,6 +54,8 @@ inline storage::v1::Command DrawGroupChange(Random* random, const std::string& q
     if (detailed) *change->mutable_settings()->mutable_rate_detail() = DrawRateDetail(random);
   }
   if (random->Chance(0.4)) change->mutable_settings()->set_max_leased(below(4));
+  change->set_change_max_tasks(random->Chance(0.6));
+  if (random->Chance(0.3)) change->mutable_settings()->set_max_tasks(below(8));
   change->set_change_weight(random->Chance(0.5));
   if (random->Chance(0.6)) change->mutable_settings()->set_weight(below(3) + 1);
   change->mutable_settings()->set_paused(random->Chance(0.25));

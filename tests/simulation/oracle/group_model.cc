@@ -30,6 +30,8 @@ void GroupModel::Configure(const storage::v1::ConfigureGroupCommand& command, in
   if (limit.has_max_leased()) group.own.set_max_leased(limit.max_leased());
   const storage::v1::GroupSettings& share = command.change_weight() ? command.settings() : before;
   if (share.has_weight()) group.own.set_weight(share.weight());
+  const storage::v1::GroupSettings& size = command.change_max_tasks() ? command.settings() : before;
+  if (size.has_max_tasks()) group.own.set_max_tasks(size.max_tasks());
   group.own.set_paused((command.change_pause() ? command.settings() : before).paused());
   if (command.change_pause() && !group.own.paused()) group.snoozed_until_us = 0;
   Settle(command.group(), now_us);

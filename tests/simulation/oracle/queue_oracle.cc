@@ -29,6 +29,7 @@ constexpr char kOneTask[] = "checker 6 one task id, one task, one receipt";
 constexpr char kFirst[] = "checker 6 a duplicate was added by another call";
 constexpr char kRetried[] = "a retry brings nothing back";
 constexpr char kFull[] = "a queue takes tasks exactly until it is full";
+constexpr char kGroupFull[] = "a group takes tasks exactly until it is full";
 constexpr char kPaused[] = "a paused queue neither takes nor delivers tasks";
 constexpr char kInvented[] = "checker 2 only enqueued tasks are delivered";
 constexpr char kAfterAck[] = "checker 4 no delivery after a committed ack";
@@ -144,6 +145,10 @@ bool QueueOracle::MayBeOverBudget() const {
 void QueueOracle::OnCommand(const Command& command, const CommandResult& result) {
   switch (command.kind_case()) {
     case Command::kEnqueue:
+      if (command.enqueue().atomic() && !IsAnyRefused(result.enqueue()) && fading_.empty()) {
+        Require(!LacksRoomInGroup(command.enqueue(), 0, command.enqueue().tasks_size()), kGroupFull,
+                "an atomic enqueue adds its tasks");
+      }
       OnEnqueue(command.enqueue(), result.enqueue());
       return OnRunOfSchedule(command.enqueue());
     case Command::kEnqueueSeveral:
@@ -410,6 +415,9 @@ void QueueOracle::OnAdded(const storage::v1::EnqueueCommand& command, int positi
   const bool was_refused = call != 0 && refusal != refused_.end() && refusal->second.remembered && RemembersRefusals();
   Require(!queues_.at(command.queue()).enqueues_paused && !was_refused, kPaused, "task ", added.task_id(), " is added");
   Require(!LacksRoom(command, position, position + 1), kFull, "task ", added.task_id(), " is added");
+  // An atomic command is checked as a whole, because it may also make room.
+  Require(command.atomic() || !LacksRoomInGroup(command, position, position + 1), kGroupFull, "task ", added.task_id(),
+          " is added");
   const bool redrives = use.kind == IdUse::Kind::kRedrive;
   const Task* waiting = FindReplaceable(command.queue(), ReplaceKeyOf(added));
   const bool was_brought_back = waiting != nullptr && waiting->brought_back;
@@ -463,13 +471,17 @@ void QueueOracle::OnRefused(const storage::v1::EnqueueCommand& command, int posi
     case storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED:
       return Require((refused_before() || queues_.at(command.queue()).enqueues_paused) && use.runs_task(), kPaused,
                      "task ", id, " is refused");
-    case storage::v1::ENQUEUE_EXCEPTION_KIND_FULL: {
+    case storage::v1::ENQUEUE_EXCEPTION_KIND_FULL:
+    case storage::v1::ENQUEUE_EXCEPTION_KIND_GROUP_FULL: {
       const bool again = refused_before();
       // A late copy of an atomic command is also refused the tasks that the first one had room for.
       const bool unsure = command.atomic() && (!fading_.empty() || (call != 0 && outcomes_.at(call).size() > 1));
-      return Require(
-          use.runs_task() && (again || unsure || LacksRoom(command, command.atomic() ? 0 : position, position + 1)),
-          kFull, "task ", id, " is refused");
+      const bool by_queue = why == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL;
+      const int from = command.atomic() ? 0 : position;
+      const bool lacks =
+          by_queue ? LacksRoom(command, from, position + 1) : LacksRoomInGroup(command, from, position + 1);
+      return Require(use.runs_task() && (again || unsure || lacks), by_queue ? kFull : kGroupFull, "task ", id,
+                     " is refused");
     }
     case storage::v1::ENQUEUE_EXCEPTION_KIND_CONFLICT:
       return Require(id_refused_before() || use.first == nullptr || use.first->payload != added.payload() ||
@@ -519,6 +531,10 @@ void QueueOracle::OnEnqueueSeveral(const storage::v1::EnqueueSeveralCommand& com
   }
   NoteRefusal(part.tasks(0).task_id(), call, part.queue());
   if (outcomes_.at(call).size() > 1 || !fading_.empty()) return;  // a late copy can be refused for an earlier reason
+  if (cause->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_GROUP_FULL) {
+    return Require(LacksRoomInGroup(so_far, 0, so_far.tasks_size()), kGroupFull, "task ", part.tasks(0).task_id(),
+                   " is refused");
+  }
   const bool paused = cause->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED;
   Require(paused ? queues_.at(part.queue()).enqueues_paused : LacksRoom(so_far, 0, so_far.tasks_size()),
           paused ? kPaused : kFull, "task ", part.tasks(0).task_id(), " is refused");
@@ -690,23 +706,33 @@ void QueueOracle::OnAck(const storage::v1::AckCommand& command, const storage::v
 void QueueOracle::OnComplete(const storage::v1::CompleteCommand& command, const storage::v1::CompleteOutcome& outcome) {
   constexpr char kAllOrNothing[] = "a task ends with its follow-up tasks, or not at all";
   const storage::v1::Lease& lease = command.ack().leases(0);
-  const bool current = FindAcked(command.ack().queue(), lease) != nullptr;
+  const Task* finished = FindAcked(command.ack().queue(), lease);
+  const bool current = finished != nullptr;
   if (outcome.refused()) {
     Require(current, kAllOrNothing, "the lease of task ", lease.task_id(), " is over");
     const storage::v1::EnqueueCommand& next = command.follow_ups(outcome.added_size() - 1);
-    if (outcome.added().rbegin()->exceptions(0).kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN) {
+    const storage::v1::EnqueueExceptionKind why = outcome.added().rbegin()->exceptions(0).kind();
+    if (why == storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN) {
       return OnSetNotOpen(next.tasks(0).set(), MarkerIn(next));
     }
-    NoteRefusal(next.tasks(0).task_id(), MarkerIn(next), next.queue());
-    return;
+    const bool again = NoteRefusal(next.tasks(0).task_id(), MarkerIn(next), next.queue());
+    return Require(
+        why != storage::v1::ENQUEUE_EXCEPTION_KIND_GROUP_FULL || again || LacksRoomInGroup(command, *finished),
+        kGroupFull, "task ", next.tasks(0).task_id(), " is refused");
   }
+  Require(!current || !fading_.empty() || !LacksRoomInGroup(command, *finished), kGroupFull, "task ", lease.task_id(),
+          " adds its tasks");
   Require(outcome.added_size() == (current ? command.follow_ups_size() : 0), kAllOrNothing, "task ", lease.task_id(),
           " adds ", outcome.added_size(), " tasks");
   Require(std::ranges::none_of(outcome.added(), IsAnyRefused), kAllOrNothing, "a follow-up task is refused too late");
   storage::v1::LeaseUpdateOutcome acked;
   acked.add_updates()->set_status(outcome.status());
   OnAck(command.ack(), acked);
-  for (int i = 0; i < outcome.added_size(); ++i) OnEnqueue(command.follow_ups(i), outcome.added(i));
+  for (int i = 0; i < outcome.added_size(); ++i) {
+    storage::v1::EnqueueCommand next = command.follow_ups(i);
+    next.set_atomic(true);
+    OnEnqueue(next, outcome.added(i));
+  }
 }
 
 void QueueOracle::OnNack(const storage::v1::NackCommand& command, const storage::v1::LeaseUpdateOutcome& outcome) {

@@ -223,7 +223,7 @@ class QueueOracle {
     bool may_linger = false;             // a temporary queue, after a purge or redrive
     int64_t changed_us = 0;              // when it began, a task changed its state, or it became dormant
     bool was_ordered = false;            // so a busy group may still hold up its other tasks
-    storage::v1::QueueSettings limits;   // only max_tasks, max_bytes, the limits on leases, and the rate
+    storage::v1::QueueSettings limits;   // only the limits on tasks, bytes and leases, and the rate
     std::vector<int64_t> deliveries_us;  // since its rate was changed
     std::vector<uint32_t> calls;         // the newest that changed its settings
     KeptOutcomes outcomes;               // of redrives and purges
@@ -358,6 +358,18 @@ class QueueOracle {
   int64_t GroupOpensUs(const Task& task) const;
   // Whether the queue's rate may have held back `waiting`, but not `leased`.
   bool MayPassForRate(const Task& leased, const Task& waiting) const;
+  // queue_oracle_room.cc
+
+  // What a command would do to groups, by queue and name.
+  struct GroupGains {
+    std::map<std::pair<std::string, std::string>, int64_t> tasks;
+    std::map<std::pair<std::string, std::string>, std::string> group_of_key;  // of the task that can be replaced
+  };
+  bool IsGroupOverfull(const std::string& queue, const std::string& group, int64_t gain) const;
+  // As LacksRoom, for the groups of these tasks.
+  bool LacksRoomInGroup(const storage::v1::EnqueueCommand& command, int from, int to) const;
+  bool LacksRoomInGroup(const storage::v1::EnqueueCommand& command, int from, int to, GroupGains* gains) const;
+  bool LacksRoomInGroup(const storage::v1::CompleteCommand& command, const Task& finished) const;
   // queue_oracle_share.cc
 
   // For the last of the tasks that a dequeue has leased so far.

@@ -40,6 +40,7 @@ void QueueOracle::OnConfigureGroup(const storage::v1::ConfigureGroupCommand& com
   Queue& queue = found->second;
   storage::v1::ConfigureGroupCommand understood = command;
   if (apply_version_ < queue::kApplyVersionOfShares) understood.clear_change_weight();
+  if (apply_version_ < queue::kApplyVersionOfFullGroups) understood.clear_change_max_tasks();
   queue.groups.Configure(understood, now_.cluster_time_us);
   queue.groups_changed_us = now_.cluster_time_us;
   const storage::v1::GroupSettings& own = queue.groups.Get(command.group()).own;

@@ -151,6 +151,7 @@ void QueueOracle::OnConfigure(const storage::v1::ConfigureQueueCommand& command,
     queue.was_ordered |= queue.ordered_groups;
     if (settings.has_default_ttl_us()) ChangeTtl(command, &queue);
     if (settings.has_max_tasks()) queue.limits.set_max_tasks(settings.max_tasks());
+    if (settings.has_max_tasks_per_group()) queue.limits.set_max_tasks_per_group(settings.max_tasks_per_group());
     if (settings.has_max_bytes()) queue.limits.set_max_bytes(settings.max_bytes());
     if (settings.has_max_leased()) queue.limits.set_max_leased(settings.max_leased());
     if (settings.has_group_deliveries_per_1000s()) {

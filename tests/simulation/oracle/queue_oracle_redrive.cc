@@ -45,7 +45,7 @@ bool QueueOracle::Move(Task* task, const storage::v1::EnqueueCommand& to, int64_
   added.set_request(UINT32_MAX);  // a redrive is never a retry
   const IdUse::Kind use = UseOf(to.queue(), added, 0).kind;
   if ((use != IdUse::Kind::kNew && use != IdUse::Kind::kReuse) || queues_.at(to.queue()).enqueues_paused ||
-      IsFull(to.queue(), growth))
+      IsFull(to.queue(), growth) || IsGroupOverfull(to.queue(), task->group, 1))
     return false;
   if (fading_.contains(name)) {
     const auto page = queue::ReadTask(replay_.After(commands_done_), task->queue, task->id);
