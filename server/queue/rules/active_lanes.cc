@@ -24,7 +24,7 @@ Contenders::const_iterator NextShare(const Contenders& all, const Contender& one
 
 Decision Decide(const Contenders& all, uint64_t next_turn, uint32_t passes) {
   const auto lightest = all.begin();
-  if (all.size() == 1 || lightest->resumes) return {.winner = lightest};
+  if (all.size() == 1 || lightest->resumes) return {.winner = lightest, .passes = passes};
   auto winner = lightest;
   // Dividing by a power of two is exact, so all nodes agree.
   auto best_claim = static_cast<double>(next_turn - winner->turn);
@@ -32,7 +32,7 @@ Decision Decide(const Contenders& all, uint64_t next_turn, uint32_t passes) {
   auto rival = NextShare(all, *lightest);
   for (size_t loads = 1; loads < kLoadsComparedMax && rival != all.end(); ++loads, rival = NextShare(all, *rival)) {
     const uint64_t surplus = Surplus(rival->share, lightest->share);
-    if (surplus == 0 && rival->resumes) return {.winner = rival};
+    if (surplus == 0 && rival->resumes) return {.winner = rival, .passes = passes};
     passes_one |= surplus > 0 && rival->turn < lightest->turn;
     if (surplus > (passes < kWaitPerSurplus ? 0 : kSurplusMax)) continue;
     auto claim = static_cast<double>(next_turn - rival->turn);
@@ -41,8 +41,8 @@ Decision Decide(const Contenders& all, uint64_t next_turn, uint32_t passes) {
     winner = rival;
     best_claim = claim;
   }
-  if (!passes_one || Surplus(winner->share, lightest->share) > 0) return {.winner = winner};
-  return {.winner = winner, .passes = std::min(passes + 1, kWaitPerSurplus)};
+  if (Surplus(winner->share, lightest->share) > 0) return {.winner = winner};
+  return {.winner = winner, .passes = std::min(passes + (passes_one ? 1 : 0), kWaitPerSurplus)};
 }
 
 void ActiveLanes::Add(uint32_t lanes, uint32_t priority, const Contender& contender) {

@@ -4,8 +4,8 @@
 // Fewest first alone would stop a group that holds one long task, for as long as any other holds none. So a group that
 // holds more than its share still wins once it has waited kWaitPerSurplus times as long for each task beyond that
 // share. Waits are counted in turns. The factor grows so fast that even the slowest tasks win only a slot or two.
-// Among thousands of groups, every wait is long. So it also takes kWaitPerSurplus *passes*: deliveries in a row that
-// went to the lightest group although a heavier one had an older turn.
+// Among thousands of groups, every wait is long. So it also takes kWaitPerSurplus *passes*: deliveries that went to the
+// lightest group although a heavier one had an older turn. Only a heavier group's win resets their count.
 #ifndef FILA_SERVER_QUEUE_RULES_ACTIVE_LANES_H_
 #define FILA_SERVER_QUEUE_RULES_ACTIVE_LANES_H_
 
