@@ -54,7 +54,15 @@ constexpr Wording kWordings[] = {
     {Trouble::kPaused, "paused", v1::HEALTH_LEVEL_NOTE, "Paused: @", "", ""},
 };
 
-v1::HealthProblem Summarize(const Wording& wording, const std::vector<v1::AffectedQueue>& queues, size_t queues_max) {
+v1::AffectedQueue AsShown(v1::AffectedQueue queue, const ShowsGroups& shows_groups) {
+  if (queue.group().empty() || shows_groups == nullptr || shows_groups(queue.queue())) return queue;
+  queue.set_text(absl::StrReplaceAll(queue.text(), {{"The " + GroupNamed(queue.group()), "One group"}}));
+  queue.clear_group();
+  return queue;
+}
+
+v1::HealthProblem Summarize(const Wording& wording, const std::vector<v1::AffectedQueue>& queues, size_t queues_max,
+                            const ShowsGroups& shows_groups) {
   std::vector<const v1::AffectedQueue*> ranked;
   uint64_t tasks = 0;
   for (const v1::AffectedQueue& queue : queues) {
@@ -62,9 +70,10 @@ v1::HealthProblem Summarize(const Wording& wording, const std::vector<v1::Affect
     tasks += queue.tasks();
   }
   std::ranges::stable_sort(ranked, std::greater(), &v1::AffectedQueue::tasks);
-  const std::string& worst = ranked.front()->queue();
+  const v1::AffectedQueue first = AsShown(*ranked.front(), shows_groups);
+  const std::string& worst = first.queue();
   const size_t others = queues.size() - 1;
-  const std::string& group = ranked.front()->group();
+  const std::string& group = first.group();
   const char* const part = absl::StrContains(wording.title, '#') ? "mostly " : "";  // the number is not the group's
   std::string where = group.empty() ? worst : absl::StrCat(worst, " (", part, GroupNamed(group), ")");
   if (others > 0) absl::StrAppend(&where, " and ", Counted(others, "more queue"));
@@ -73,7 +82,7 @@ v1::HealthProblem Summarize(const Wording& wording, const std::vector<v1::Affect
   problem.set_kind(wording.kind);
   problem.set_level(wording.level);
   problem.set_title(absl::StrReplaceAll(wording.title, {{"@", where}, {"#", Counted(tasks, wording.noun)}}));
-  problem.set_text(absl::StrCat(others == 0 ? "" : absl::StrCat("In ", worst, ": "), ranked.front()->text(),
+  problem.set_text(absl::StrCat(others == 0 ? "" : absl::StrCat("In ", worst, ": "), first.text(),
                                 *wording.advice == '\0' ? "" : " ", wording.advice));
   const std::string argument = worst.starts_with('-') ? "--queue=" + worst : worst;
   for (const absl::string_view word : absl::StrSplit(wording.command, ' ', absl::SkipEmpty())) {
@@ -87,7 +96,8 @@ v1::HealthProblem Summarize(const Wording& wording, const std::vector<v1::Affect
     problem.add_command(group);
   }
   problem.set_total_queues(static_cast<uint32_t>(queues.size()));
-  for (size_t i = 0; i < std::min(queues_max, ranked.size()); ++i) *problem.add_queues() = *ranked[i];
+  for (size_t i = 0; i < std::min(queues_max, ranked.size()); ++i)
+    *problem.add_queues() = AsShown(*ranked[i], shows_groups);
   return problem;
 }
 
@@ -113,11 +123,11 @@ void Findings::Add(const std::string& queue, Finding finding) {
   affected.set_group(std::move(finding.group));
 }
 
-std::vector<v1::HealthProblem> Findings::Problems(size_t queues_max) const {
+std::vector<v1::HealthProblem> Findings::Problems(size_t queues_max, const ShowsGroups& shows_groups) const {
   std::vector<v1::HealthProblem> problems;
   for (const Wording& wording : kWordings) {
     const auto affected = found_.find(wording.trouble);
-    if (affected != found_.end()) problems.push_back(Summarize(wording, affected->second, queues_max));
+    if (affected != found_.end()) problems.push_back(Summarize(wording, affected->second, queues_max, shows_groups));
   }
   return problems;
 }

@@ -4,8 +4,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "fila/v1/cluster.pb.h"
@@ -16,12 +18,15 @@ namespace fila::health {
 // The `kind` of each Trouble.
 std::vector<std::string> QueueProblemKinds();
 
+// Whether the caller may learn the names of this queue's groups. Without this function, it may.
+using ShowsGroups = std::function<bool(std::string_view queue)>;
+
 class Findings {
  public:
   void Judge(const QueueFacts& queue);
   void Add(const std::string& queue, Finding finding);
   // One for each kind that some queue has, the worst first. Each names the queues with the most affected tasks.
-  std::vector<v1::HealthProblem> Problems(size_t queues_max) const;
+  std::vector<v1::HealthProblem> Problems(size_t queues_max, const ShowsGroups& shows_groups = nullptr) const;
 
   uint32_t queues = 0;      // that were judged
   uint32_t schedules = 0;   // the same

@@ -38,11 +38,11 @@ v1::HealthProblem Incomplete(uint32_t self, const Findings* findings) {
 
 }  // namespace
 
-v1::GetHealthResponse Verdict(const NodeFacts& nodes, const Findings* findings) {
+v1::GetHealthResponse Verdict(const NodeFacts& nodes, const Findings* findings, const ShowsGroups& shows_groups) {
   v1::GetHealthResponse verdict;
   std::vector<v1::HealthProblem> problems = JudgeNodes(nodes);
   if (findings != nullptr) {
-    std::ranges::move(findings->Problems(kQueuesNamedMax), std::back_inserter(problems));
+    std::ranges::move(findings->Problems(kQueuesNamedMax, shows_groups), std::back_inserter(problems));
     verdict.set_queues(findings->queues);
   }
   verdict.set_incomplete(findings == nullptr || findings->unreadable || findings->cut_short || findings->uncounted);

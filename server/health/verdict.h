@@ -13,7 +13,8 @@ namespace fila::health {
 inline constexpr size_t kQueuesNamedMax = 10;
 
 // `findings` is null if the node is not ready, because its queues are then out of date.
-v1::GetHealthResponse Verdict(const NodeFacts& nodes, const Findings* findings);
+v1::GetHealthResponse Verdict(const NodeFacts& nodes, const Findings* findings,
+                              const ShowsGroups& shows_groups = nullptr);
 
 }  // namespace fila::health
 

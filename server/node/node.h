@@ -126,7 +126,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
     return events_.Watch(scope, recent_max, std::move(wake));
   }
   api::LocalReads& reads() override { return *reads_; }
-  v1::GetHealthResponse Health(const metrics::WorkersOf& workers_of) override;
+  v1::GetHealthResponse Health(const metrics::WorkersOf& workers_of, const health::ShowsGroups& shows_groups) override;
   absl::StatusOr<std::unique_ptr<api::SnapshotSource>> ReadSnapshot(const v1::CreateSnapshotRequest& request) override;
   absl::StatusOr<v1::VerifyReplicasResponse> VerifyReplicas(bool repair, absl::Duration limit) override {
     return verifier_.Verify(repair, limit);

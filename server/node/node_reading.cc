@@ -111,14 +111,14 @@ metrics::Reading Node::Read(const metrics::WorkersOf& workers_of) {
   return reading;
 }
 
-v1::GetHealthResponse Node::Health(const metrics::WorkersOf& workers_of) {
+v1::GetHealthResponse Node::Health(const metrics::WorkersOf& workers_of, const health::ShowsGroups& shows_groups) {
   const std::shared_ptr<const health::Findings> findings = survey_.Judge(workers_of);
   health::NodeFacts nodes{.status = ClusterStatus(), .now = absl::Now()};
   std::error_code unknown;
   if (const auto disk = std::filesystem::space(data_dir_, unknown); !unknown && disk.capacity > 0) {
     nodes.disk_free_share = static_cast<double>(disk.available) / static_cast<double>(disk.capacity);
   }
-  return health::Verdict(nodes, findings.get());
+  return health::Verdict(nodes, findings.get(), shows_groups);
 }
 
 metrics::Stalls Node::ReadStalls() {

@@ -44,8 +44,8 @@ namespace fila::queue {
 // 10: a new call can use the id of a cancelled task or a dead letter again; a late ack counts; a queue's ttl counts
 //    from the first due time; one task of a key is leased at a time, and a newer one replaces its dead letter; a batch
 //    can spare leases; tasks have a webhook id; a lease can forbid a retry; dead letters don't count towards max_tasks;
-//    each lease of a nack can have its own reason and stack trace; groups share the workers by their weights, count their
-//    failed tasks, and can be full; a task that has saved a new checkpoint resumes.
+//    each lease of a nack can have its own reason and stack trace; groups share the workers by their weights, count
+//    their failed tasks, and can be full; a task that has saved a new checkpoint resumes.
 inline constexpr uint32_t kApplyVersion = 10;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;

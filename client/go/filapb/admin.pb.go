@@ -3496,7 +3496,8 @@ type Cause struct {
 	ExampleTaskId string `protobuf:"bytes,7,opt,name=example_task_id,json=exampleTaskId,proto3" json:"example_task_id,omitempty"`
 	// Its reason.
 	ExampleReason string `protobuf:"bytes,8,opt,name=example_reason,json=exampleReason,proto3" json:"example_reason,omitempty"`
-	// The groups with the most of these tasks, the largest first. At most 10.
+	// The groups with the most of these tasks, the largest first. At most 10. Beyond 20,000 pairs of cause and
+	// group, their counts can be too low.
 	Groups        []*GroupFailures `protobuf:"bytes,9,rep,name=groups,proto3" json:"groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4280,7 +4281,8 @@ type ListGroupsRequest struct {
 	PageToken string `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Only groups that have retries or dead letters. Without by_name, the one with the most of them comes first.
 	OnlyFailing bool `protobuf:"varint,8,opt,name=only_failing,json=onlyFailing,proto3" json:"only_failing,omitempty"`
-	// With `group`, instead of `queue`: list that group in each queue that has it, and for which the caller has `admin`.
+	// With `group`: list that group in each queue that has it, and for which the caller has `admin`. `queue` is ignored,
+	// and pages go by the queues' names.
 	AllQueues     bool `protobuf:"varint,9,opt,name=all_queues,json=allQueues,proto3" json:"all_queues,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

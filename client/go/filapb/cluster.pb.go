@@ -2228,7 +2228,7 @@ type AffectedQueue struct {
 	Tasks uint64 `protobuf:"varint,2,opt,name=tasks,proto3" json:"tasks,omitempty"`
 	// Its figures in a sentence, for people.
 	Text string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
-	// The group that has most of these tasks, if there is one.
+	// The group that is failing or full, if there is one. Empty unless the caller has `admin` for the queue.
 	Group         string `protobuf:"bytes,4,opt,name=group,proto3" json:"group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

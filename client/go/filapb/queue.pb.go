@@ -253,8 +253,8 @@ type NewTask struct {
 	// that it becomes a dead letter, or is dropped if the queue says so. A worker that already has it can finish it. 0 or
 	// absent: the queue's default_ttl, which counts from when the task is first due.
 	Ttl *durationpb.Duration `protobuf:"bytes,7,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	// For example "customer-17": up to 128 bytes without control characters. The groups of a queue take turns, so a million
-	// tasks of one can't delay those of another. Tasks without a group take turns as if they were one.
+	// For example "customer-17": up to 128 bytes without control characters. The groups of a queue share its workers, so a
+	// million tasks of one can't hold up those of another. Tasks without a group count as one group.
 	Group string `protobuf:"bytes,8,opt,name=group,proto3" json:"group,omitempty"`
 	// An attempt that takes longer than this fails, even if its worker extends the lease: 1s to 366 days. 0 or absent: the
 	// queue's time_limit.

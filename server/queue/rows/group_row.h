@@ -7,12 +7,11 @@
 #include <string>
 #include <string_view>
 
+#include "common/proto/group_weight.h"
 #include "fila/storage/v1/queue.pb.h"
 #include "server/queue/rows/token_bucket.h"
 
 namespace fila::queue {
-
-inline constexpr uint32_t kGroupWeightMax = 100;
 
 // The default stands for a group without a row.
 struct GroupRow {

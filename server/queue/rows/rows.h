@@ -327,9 +327,9 @@ struct QueueRow {
   uint64_t growth = 0;  // bytes that its workers have added to a low disk (disk_limit.h)
   int64_t held_us = 0;  // since then, that has stopped its deliveries; 0: it has not
   RetryCounts retries;
-  uint64_t resuming = 0;     // rows of kind kResuming
-  uint32_t passes = 0;       // as active_lanes.h counts them
-  bool had_weights = false;  // otherwise no group's row need be read for its weight
+  uint64_t resuming = 0;    // rows of kind kResuming
+  uint32_t passes = 0;      // as active_lanes.h counts them
+  bool had_quotas = false;  // a group has had a weight or max_tasks; otherwise no row need be read for these
 
   // Ready tasks without priority and group, except suspects.
   uint64_t plain_ready() const { return ready - laned - suspects; }

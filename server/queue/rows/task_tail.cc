@@ -76,8 +76,8 @@ void ReadTailField(RowReader* reader, TaskRow* row) {
 
 bool HasTail(const TaskRow& row) {
   return row.request != 0 || row.first_delay_us != 0 || row.takes_late_ack || row.died_in != 0 || row.held ||
-         row.displaced || row.brought_back || row.no_retry || !row.webhook_id.empty() ||
-         row.counted != Counted::kNot || row.advanced || row.resumes || row.quick_returns != 0;
+         row.displaced || row.brought_back || row.no_retry || !row.webhook_id.empty() || row.counted != Counted::kNot ||
+         row.advanced || row.resumes || row.quick_returns != 0;
 }
 
 void AppendTail(const TaskRow& row, std::string* out) {

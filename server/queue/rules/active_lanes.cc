@@ -10,6 +10,9 @@ namespace {
 
 // No count of turns makes up for more.
 constexpr uint64_t kSurplusMax = 15;
+// If even the lightest group holds tasks, each has several slots, and a few long tasks stop none. An extra turn would
+// then mostly cost quick groups a slot. So up to this many of its tasks count as surplus too.
+constexpr uint64_t kHandicapOfBusyMax = 2;
 
 // How many tasks a group holds beyond those that it would at the load of the lightest one, rounded up.
 uint64_t Surplus(const Share& share, const Share& lightest) {
@@ -36,7 +39,8 @@ Decision Decide(const Contenders& all, uint64_t next_turn, uint32_t passes) {
     passes_one |= surplus > 0 && rival->turn < lightest->turn;
     if (surplus > (passes < kWaitPerSurplus ? 0 : kSurplusMax)) continue;
     auto claim = static_cast<double>(next_turn - rival->turn);
-    for (uint64_t task = 0; task < surplus; ++task) claim /= kWaitPerSurplus;
+    const uint64_t handicap = surplus == 0 ? 0 : surplus + std::min(lightest->share.held, kHandicapOfBusyMax);
+    for (uint64_t task = 0; task < handicap; ++task) claim /= kWaitPerSurplus;
     if (claim <= best_claim) continue;
     winner = rival;
     best_claim = claim;

@@ -1,5 +1,5 @@
-// Who gets the next free slot: the group that holds the fewest tasks for its weight, and among equals the one whose turn
-// is oldest (docs/internals/task-rules.md, Order).
+// Who gets the next free slot: the group that holds the fewest tasks for its weight, and among equals the one whose
+// turn is oldest (docs/internals/task-rules.md, Order).
 //
 // Fewest first alone would stop a group that holds one long task, for as long as any other holds none. So a group that
 // holds more than its share still wins once it has waited kWaitPerSurplus times as long for each task beyond that

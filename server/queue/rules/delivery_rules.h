@@ -88,11 +88,12 @@ class DeliveryRules {
   bool StopsResuming(const CachedQueue& queue, std::string_view group);
   // Whether a suspect of this lane can be leased.
   bool HasRoomForSuspect(const CachedQueue& queue, uint32_t number);
-  // RoomInGroup and HasRoomForSuspect by the group's order and limit alone, whatever its rate is, and even if it is closed.
+  // RoomInGroup and HasRoomForSuspect by the group's order and limit alone, whatever its rate is, and even if it is
+  // closed.
   std::optional<uint64_t> PlacesInGroup(const CachedQueue& queue, uint32_t number, const LaneRow& lane);
   bool HasPlaceForSuspect(const CachedQueue& queue, uint32_t number, const LaneRow& lane);
   uint32_t WeightOf(const CachedQueue& queue, std::string_view group) {
-    return queue.row.had_weights ? ReadGroup(queue, group).weight() : 1;
+    return queue.row.had_quotas ? ReadGroup(queue, group).weight() : 1;
   }
   // That of the lane's group, over all priorities. Tasks without a group count as one, and 0 stands for the line.
   Share ShareOf(const CachedQueue& queue, uint32_t number, const LaneRow& lane);

@@ -22,11 +22,14 @@ grpc::ServerUnaryReactor* GetClusterStatus(const Arrival& arrival, const v1::Get
 
 grpc::ServerUnaryReactor* GetHealth(const Arrival& arrival, const v1::GetHealthRequest&, NoPlan&&,
                                     v1::GetHealthResponse* response) {
-  return ReadCall::StartDiagnosis(arrival, [env = arrival.env, response](std::string*) {
+  return ReadCall::StartDiagnosis(arrival, [env = arrival.env, caller = arrival.permit.caller, response](std::string*) {
     std::shared_ptr<const Roster> roster;  // a shared answer needs none
-    *response = env->backend->Health([&](std::string_view queue) {
+    const auto workers_of = [&](std::string_view queue) {
       if (roster == nullptr) roster = env->census->Look();
       return roster->WorkersOf(queue);
+    };
+    *response = env->backend->Health(workers_of, [&](std::string_view queue) {
+      return !Authorize(caller, security::Permission::kAdmin, queue).has_value();
     });
     return grpc::Status::OK;
   });

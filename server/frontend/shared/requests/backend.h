@@ -130,8 +130,9 @@ class Backend {
 
   // The rest reads the local state, and blocks on the disk.
   virtual LocalReads& reads() = 0;
-  // The argument counts the workers of a queue, if that is known.
-  virtual v1::GetHealthResponse Health(const std::function<std::optional<uint32_t>(std::string_view)>& /*workers_of*/) {
+  // The first argument counts the workers of a queue, if that is known. The second says if its groups may be named.
+  virtual v1::GetHealthResponse Health(const std::function<std::optional<uint32_t>(std::string_view)>& /*workers_of*/,
+                                       const std::function<bool(std::string_view)>& /*shows_groups*/) {
     return {};
   }
   // FAILED_PRECONDITION: the cluster is itself being restored. NOT_FOUND: for a local one, this node has no log.

@@ -1,5 +1,5 @@
-// Counts the retries and dead letters that older versions stored in their lanes, once, after an upgrade or the restore of
-// an older backup. It reads only the indexes of failed tasks, in steps. A task that changes its state meanwhile is
+// Counts the retries and dead letters that older versions stored in their lanes, once, after an upgrade or the restore
+// of an older backup. It reads only the indexes of failed tasks, in steps. A task that changes its state meanwhile is
 // counted then.
 #ifndef FILA_SERVER_QUEUE_MACHINE_OPERATIONS_FAILURE_REVIEW_H_
 #define FILA_SERVER_QUEUE_MACHINE_OPERATIONS_FAILURE_REVIEW_H_

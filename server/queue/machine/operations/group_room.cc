@@ -30,7 +30,7 @@ void GroupRoom::Finish(const CachedQueue& queue, const TaskRow& row, GroupLoad* 
 }
 
 bool GroupRoom::MayLimit(const CachedQueue& queue) const {
-  return (queue.settings.max_tasks_per_group() != 0 || queue.row.groups != 0) &&
+  return (queue.settings.max_tasks_per_group() != 0 || queue.row.had_quotas) &&
          entry_.version >= kApplyVersionOfFullGroups;
 }
 

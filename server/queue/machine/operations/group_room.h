@@ -32,7 +32,7 @@ struct GroupLoad {
   std::map<std::string_view, std::optional<std::string>> waiting = {};
 };
 
-// Only reads, and reads nothing for a queue that has neither the limit nor rows of groups. Not thread-safe.
+// Only reads, and reads nothing for a queue that has no such limit. Not thread-safe.
 class GroupRoom {
  public:
   GroupRoom(const AppliedEntry& entry, LaneIndex& lane_index, DeliveryRules& rules, KeyIndex& keys)

@@ -1,8 +1,8 @@
 // Chooses the next tasks by priority, and by what each group holds (active_lanes.h).
 //
 // A queue can have millions of lanes, so only those that can win are in the field. The idle lanes are sorted by turn in
-// the table, and the active ones by share in memory. The field starts with the first of each kind, and when a lane comes
-// up, the one behind it follows. A lane is read only then. If its group turns out to hold more, it goes back.
+// the table, and the active ones by share in memory. The field starts with the first of each kind, and when a lane
+// comes up, the one behind it follows. A lane is read only then. If its group turns out to hold more, it goes back.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -184,7 +184,8 @@ class TaskPicker::Contest {
     return group;
   }
 
-  // Takes a task of the lane that has come up as `contender`, and lets it wait for the next one. Returns false if it got none.
+  // Takes a task of the lane that has come up as `contender`, and lets it wait for the next one. Returns false if it
+  // got none.
   bool Serve(const Contender& contender, Entrant* entrant, Field* field) {
     Group& group = *entrant->group;
     if (group.places == 0) return false;

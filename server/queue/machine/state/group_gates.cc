@@ -94,9 +94,8 @@ void GroupGates::Configure(const storage::v1::ConfigureGroupCommand& command, st
   Advance(*queue, &row);
   Store(queue, command.group(), &row);
   MoveLanes(queue, command.group(), row);  // even if it stays open, because its limit may have risen
-  if (!weighs) return;
-  queue->row.had_weights |= settings->has_weight();
-  if (queue->row.laned == 0) return;
+  queue->row.had_quotas |= settings->has_weight() || settings->has_max_tasks();
+  if (!weighs || queue->row.laned == 0) return;
   for (const uint32_t lane : lane_index_.OfGroup(queue->row.lanes, command.group())) lanes_.Reshare(queue, lane);
 }
 

@@ -112,10 +112,10 @@ struct Story {
             [this] { return failing; },
             [this] { return full; }};
   }
-  std::vector<v1::HealthProblem> Problems() const {
+  std::vector<v1::HealthProblem> Problems(const ShowsGroups& shows_groups = nullptr) const {
     Findings findings;
     findings.Judge(Facts());
-    return findings.Problems(1);
+    return findings.Problems(1, shows_groups);
   }
   // Such as "failing dead:acme".
   std::string Kinds() const {
@@ -342,6 +342,9 @@ TEST(QueueHealth, TheGroupWithMostFailuresIsNamed) {
   EXPECT_EQ(problem.text(), "The group \"-@ #\" has 582 dead letters.");
   EXPECT_THAT(problem.command(), ::testing::ElementsAre("failure", "list", "--group=-@ #"));
   EXPECT_EQ(odd.Problems().at(1).title(), "600 dead letters in mail (mostly group \"-@ #\")");
+  const std::vector<v1::HealthProblem> hidden = odd.Problems([](std::string_view queue) { return queue != "mail"; });
+  EXPECT_EQ(hidden.at(0).text(), "One group has 582 dead letters.");
+  for (const v1::HealthProblem& one : hidden) EXPECT_EQ(one.SerializeAsString().find("-@ #"), std::string::npos);
 }
 
 TEST(ScheduleHealth, IsStuckIfLateRefusedOrAlwaysSkipping) {

@@ -112,6 +112,13 @@ TEST_F(TaskShare, AGroupThatHoldsALongTaskGetsFewerTurns) {
   EXPECT_EQ(std::ranges::count(Cycle(180), 'a'), 10);
 }
 
+TEST_F(TaskShare, SlowAndQuickTasksEachKeepHalfOfTheSlots) {
+  Fill("ab", 1000);
+  Hold(8);
+  End('b');
+  EXPECT_EQ(Cycle(900), std::string(900, 'b'));
+}
+
 TEST_F(TaskShare, AMuchHeavierGroupDoesNotHideOneWithASingleLongTask) {
   Fill("c", 20);
   Hold(6);

@@ -338,7 +338,7 @@ TEST_F(RestTest, TheDescriptionHasEveryRouteAndTheCommentsOfTheProtos) {
     }
   }
   EXPECT_THAT(description["components"]["schemas"]["NewTask"]["properties"]["group"]["description"],
-              HasSubstr("take turns"));
+              HasSubstr("share its workers"));
   EXPECT_THAT(description["paths"]["/v1/queues/{queue}/tasks"]["post"]["description"], HasSubstr("majority"));
 }
 
