@@ -12,6 +12,7 @@ struct ResumingLane {
   uint32_t priority = 0;
   std::string group;
   bool open = true;
+  uint64_t places = UINT64_MAX;
   uint64_t only = kNoSequence;  // in an ordered group: the task that is next
 };
 
@@ -32,7 +33,8 @@ ResumingLane ReadResumingLane(DeliveryRules& rules, const CachedQueue& queue, ui
   std::string bytes;
   const LaneRow lane = rules.ReadLane(number, &bytes);
   ResumingLane facts{.priority = lane.priority, .group = std::string(lane.group)};
-  facts.open = !rules.StopsResuming(queue, lane.group) && rules.PlacesInGroup(queue, number, lane) != uint64_t{0};
+  facts.places = rules.PlacesInGroup(queue, number, lane).value_or(UINT64_MAX);
+  facts.open = facts.places > 0 && !rules.StopsResuming(queue, lane.group);
   if (!facts.open || !rules.IsOrdered(queue, lane)) return facts;
   facts.open = lane.rotation.tasks == 0 && rules.LaneAhead(lane) == 0;
   facts.only = FirstInOrder(rules.table(), number, lane);
@@ -94,6 +96,7 @@ std::vector<ResumingTask> FindResuming(DeliveryRules& rules, const CachedQueue& 
     if (!lane.open || (lane.only != kNoSequence && lane.only != task.sequence)) continue;
     task.priority = lane.priority;
     task.group = lane.group;
+    task.places = lane.places;
     free.push_back(std::move(task));
   }
   return free;

@@ -42,6 +42,7 @@ struct ResumingTask {
   uint32_t priority = 0;
   std::string group;
   std::string task_id;
+  uint64_t places = 0;  // how many tasks its group's limit has room for
 };
 // Those that no rule of their group holds back, oldest first. It looks at `wanted` + kResumingPassedMax. A group's
 // limit may have room for only one of them.

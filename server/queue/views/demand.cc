@@ -19,8 +19,10 @@ class LaneCounter {
   LaneCounter(DeliveryView* view, Demand* demand)
       : view_(view), rules_(view->rules()), queue_(view->queue()), demand_(demand) {
     for (const ResumingTask& task : FindResuming(rules_, queue_, kTurnsVisitedMax)) {
+      uint64_t& of_group = resuming_[task.group];
+      if (of_group == task.places) continue;
+      ++of_group;
       ++demand_->queue.resuming;
-      ++resuming_[task.group];
     }
   }
 

@@ -45,6 +45,8 @@ int64_t Sweeper::NextUs() const {
 }
 
 void Sweeper::Sweep() {
+  // The limits of groups need its counts, so it begins at once. Most stores take only this step.
+  if (meta_.failure_review.has_value() && meta_.failure_review->queue.empty()) failure_review_.Step();
   if (entry_.now_us < NextUs()) return;
   if (entry_.version < kApplyVersionOfSweepTurns) {
     if (SweepQueue(meta_.sweeping.front())) meta_.sweeping.erase(meta_.sweeping.begin());

@@ -46,14 +46,12 @@ class TaskPicker::Contest {
       if (starts_ == 0 && !contender.resumes) continue;
       const auto [entrant, is_new] = field.entrants.try_emplace(contender.lane);
       if (is_new) entrant->second = Enter(contender.lane);
-      if (Serve(contender, &entrant->second, &field)) passes_ = passes;
+      if (Serve(contender, &entrant->second, &field)) found_.back().passes = passes_ = passes;
       if (is_new && missing() > 0) Follow(contender, &field);
     }
   }
 
   std::vector<Candidate> Finish() {
-    if (passes_ != queue_.row.passes) picker_.queues_.Touch(&queue_);
-    queue_.row.passes = passes_;
     for (const uint32_t lane : misplaced_) picker_.lanes_.Reshare(&queue_, lane);
     for (const uint32_t lane : full_) picker_.lanes_.Park(&queue_, lane);
     return std::move(found_);

@@ -54,6 +54,7 @@ void ReadyIndex::Remove(CachedQueue* queue, TaskRow* row) {
 
 void ReadyIndex::Deliver(CachedQueue* queue, const Candidate& candidate, TaskRow* row) {
   queue->row.others_next = false;
+  queue->row.passes = candidate.passes.value_or(queue->row.passes);
   Take(queue, candidate, row);
   // A suspect is delivered apart, so it must not use up the turn of the other tasks.
   const bool has_turn = row->suspicion == Suspicion::kNone || entry_.version < kApplyVersionOfRotations;

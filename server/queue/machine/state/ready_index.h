@@ -4,6 +4,7 @@
 #define FILA_SERVER_QUEUE_MACHINE_STATE_READY_INDEX_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -20,9 +21,10 @@ struct Candidate {
   uint64_t sequence = 0;
   bool from_line = false;
   std::string task_id;
-  std::string task_bytes;    // its row
-  std::string content;       // from the line, if results are wanted
-  bool out_of_turn = false;  // older tasks may still be ready
+  std::string task_bytes;               // its row
+  std::string content;                  // from the line, if results are wanted
+  bool out_of_turn = false;             // older tasks may still be ready
+  std::optional<uint32_t> passes = {};  // for QueueRow::passes, if it is delivered
 };
 
 // Not thread-safe.
