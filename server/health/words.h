@@ -13,7 +13,7 @@ namespace fila::health {
 std::string Counted(uint64_t count, const char* noun);
 // "45 seconds", "3 hours". Rounds down.
 std::string Lasting(absl::Duration time);
-// `group "acme"`. The name is a user's text, so whoever shows the sentence must escape it.
+// `group "acme"`. The name is a user's text, so escape the sentence before you show it.
 std::string GroupNamed(const std::string& name);
 
 }  // namespace fila::health

@@ -56,6 +56,13 @@ size_t TasksThatFit(const CachedQueue& queue, const storage::v1::LeaseCommand& c
   return candidates.size();
 }
 
+// A suspect is chosen apart, so it can take a slot that the queue's rate has left only for tasks that resume.
+void DropExtraStarts(uint64_t starts_max, std::vector<Candidate>* candidates) {
+  uint64_t starts = 0;
+  std::erase_if(*candidates,
+                [&](const Candidate& task) { return !DecodeTask(task.task_bytes).resumes && ++starts > starts_max; });
+}
+
 uint64_t ProbableBytes(const QueueRow& queue, uint64_t tasks) {
   return queue.tasks() == 0 ? 0 : queue.bytes / queue.tasks() * std::min(tasks, queue.tasks());
 }
@@ -76,6 +83,7 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
   std::vector<Candidate> ready = picker_.Pick(queue, command, tasks_max, outcome);
   if (ready.empty() && starts_max == 0) return ready_hints_.Note(*queue);  // says when the rate allows the next one
   if (ready.empty()) return;  // the groups that have ready tasks are busy, or this worker is
+  if (ready.size() > starts_max) DropExtraStarts(starts_max, &ready);
   ready.resize(TasksThatFit(*queue, command, entry_.version, ready));
   if (ready.empty()) {
     outcome->set_passed_over(true);
@@ -100,8 +108,7 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
       continue;
     }
     if (!row.resumes) {
-      // A suspect is chosen apart, so there can be one task too many.
-      if (starts == starts_max || !gates_.Pass(queue, row.lane)) continue;
+      if (!gates_.Pass(queue, row.lane)) continue;  // a suspect is chosen apart, so there can be one task too many
       ++starts;
     }
     NoteTime(*queue, TaskPhase::kWaited, std::max(row.enqueued_us, row.ready_us));

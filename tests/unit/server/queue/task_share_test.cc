@@ -234,7 +234,7 @@ TEST_F(TaskShare, APurgeLeavesNoActiveLane) {
   EXPECT_EQ(RowsOf(RowKind::kTurn) + RowsOf(RowKind::kLane), 0);
 }
 
-// Whoever has just started, and however the workers cut their dequeues, all nodes must agree.
+// The other machine restarts before each entry, and gets each dequeue as single ones.
 TEST_F(TaskShare, ABatchGetsWhatSingleDequeuesWouldAndARestartChangesNothing) {
   MapTable other_table;
   Log other_log;
