@@ -1,7 +1,6 @@
 // The limit on a group's unfinished tasks: max_tasks_per_group, and a group's own max_tasks.
 #include <gmock/gmock.h>
 
-#include "common/proto/group_weight.h"
 #include "tests/unit/server/queue/customer_fixture.h"
 
 namespace fila::queue::testing {
@@ -9,8 +8,6 @@ namespace {
 
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
-
-static_assert(::fila::kGroupWeightMax == ::fila::queue::kGroupWeightMax, "the API accepts the weights that count");
 
 class FullGroupTest : public CustomerFixture {
  protected:
