@@ -521,7 +521,7 @@ Option DeclareTaskFields(Command command, TaskFields& to) {
                    kScheduleMax);
   command.Duration("--time-limit", to.time_limit, "an attempt that takes longer fails [the queue decides]",
                    absl::Seconds(1), kScheduleMax);
-  command.Text("--group", to.group, "groups take turns, such as customer-17", NameProblem);
+  command.Text("--group", to.group, "groups share the workers, such as customer-17", NameProblem);
   const Option key =
       command.Text("--replace-key", to.replace_key,
                    "debounce: replace the queue's task with this key, unless it has begun", TaskIdProblem);

@@ -8,8 +8,6 @@
 namespace fila::queue {
 namespace {
 
-// No count of turns makes up for more.
-constexpr uint64_t kSurplusMax = 15;
 // If even the lightest group holds tasks, each has several slots, and a few long tasks stop none. An extra turn would
 // then mostly cost quick groups a slot. So up to this many of its tasks count as surplus too.
 constexpr uint64_t kHandicapOfBusyMax = 2;
@@ -17,6 +15,12 @@ constexpr uint64_t kHandicapOfBusyMax = 2;
 // How many tasks a group holds beyond those that it would at the load of the lightest one, rounded up.
 uint64_t Surplus(const Share& share, const Share& lightest) {
   return share.held - share.weight * lightest.held / lightest.weight;
+}
+
+// Whether `turns` is at least kWaitPerSurplus to the power of `tasks`.
+bool HasWaitedEnough(uint64_t turns, uint64_t tasks) {
+  for (; tasks > 0 && turns > 0; --tasks) turns /= kWaitPerSurplus;
+  return turns > 0;
 }
 
 }  // namespace
@@ -29,19 +33,18 @@ Decision Decide(const Contenders& all, uint64_t next_turn, uint32_t passes) {
   const auto lightest = all.begin();
   if (all.size() == 1 || lightest->resumes) return {.winner = lightest, .passes = passes};
   auto winner = lightest;
-  // Dividing by a power of two is exact, so all nodes agree.
-  auto best_claim = static_cast<double>(next_turn - winner->turn);
+  uint64_t best_claim = next_turn - winner->turn;
   bool passes_one = false;
   auto rival = NextShare(all, *lightest);
   for (size_t loads = 1; loads < kLoadsComparedMax && rival != all.end(); ++loads, rival = NextShare(all, *rival)) {
     const uint64_t surplus = Surplus(rival->share, lightest->share);
     if (surplus == 0 && rival->resumes) return {.winner = rival, .passes = passes};
     passes_one |= surplus > 0 && rival->turn < lightest->turn;
-    if (surplus > (passes < kWaitPerSurplus ? 0 : kSurplusMax)) continue;
-    auto claim = static_cast<double>(next_turn - rival->turn);
-    const uint64_t handicap = surplus == 0 ? 0 : surplus + std::min(lightest->share.held, kHandicapOfBusyMax);
-    for (uint64_t task = 0; task < handicap; ++task) claim /= kWaitPerSurplus;
-    if (claim <= best_claim) continue;
+    if (surplus > 0 && passes < kWaitPerSurplus) continue;
+    const uint64_t waited = next_turn - rival->turn;
+    if (surplus > 0 && !HasWaitedEnough(waited, surplus + std::min(lightest->share.held, kHandicapOfBusyMax))) continue;
+    const uint64_t claim = surplus == 0 ? waited : waited / kWaitPerSurplus;
+    if (claim < best_claim || (surplus == 0 && claim == best_claim)) continue;
     winner = rival;
     best_claim = claim;
   }

@@ -1,11 +1,13 @@
-// Who gets the next free slot: the group that holds the fewest tasks for its weight, and among equals the one whose
-// turn is oldest (docs/internals/task-rules.md, Order).
+// A free slot goes to the group that holds the fewest tasks for its weight. Among equals, the oldest turn wins
+// (docs/internals/task-rules.md, Order).
 //
-// Fewest first alone would stop a group that holds one long task, for as long as any other holds none. So a group that
-// holds more than its share still wins once it has waited kWaitPerSurplus times as long for each task beyond that
-// share. Waits are counted in turns. The factor grows so fast that even the slowest tasks win only a slot or two.
-// Among thousands of groups, every wait is long. So it also takes kWaitPerSurplus *passes*: deliveries that went to the
-// lightest group although a heavier one had an older turn. Only a heavier group's win resets their count.
+// That alone would stop a group that holds one long task, for as long as any other holds none. So a heavier group gets
+// an extra turn if all of these hold, with 16 for kWaitPerSurplus:
+// - It has waited 16 times as many turns as the lightest group.
+// - It has waited 16 turns for one task beyond its share, 256 for two, and so on. That grows so fast that even the
+//   slowest tasks win only a few slots.
+// - Since the last extra turn there were 16 *passes*: deliveries to the lightest group although a heavier one had an
+//   older turn. Otherwise a new group would wait behind thousands of others, because all of them have waited long.
 #ifndef FILA_SERVER_QUEUE_RULES_ACTIVE_LANES_H_
 #define FILA_SERVER_QUEUE_RULES_ACTIVE_LANES_H_
 
@@ -54,7 +56,7 @@ struct Decision {
   Contenders::const_iterator winner;
   uint32_t passes = 0;  // after its delivery
 };
-// Who gets the next delivery. There must be a contender, and all turns are below `next_turn`.
+// Chooses the next lane. There must be a contender, and all turns are below `next_turn`.
 Decision Decide(const Contenders& all, uint64_t next_turn, uint32_t passes);
 
 // The lanes that wait for a turn while their group holds tasks. Their order changes with every lease and every ack, so

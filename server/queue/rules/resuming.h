@@ -2,7 +2,7 @@
 // (docs/internals/task-rules.md, Resuming). It is no suspect, keeps its place, and needs no delivery of any rate.
 //
 // A checkpoint proves nothing about the next step, so each kind of interruption has a bound. A hand-back counts if the
-// lease was not very short, and a crash while the task has attempts to spare.
+// lease was not short, and a crash while the task has attempts to spare.
 //
 // Such a task waits in its lane like any other. But a rate may have closed that lane, so an index leads to it too.
 #ifndef FILA_SERVER_QUEUE_RULES_RESUMING_H_
@@ -18,9 +18,9 @@
 
 namespace fila::queue {
 
-// A handler that saves and returns at once, again and again, is a loop. It resumes this many times in a row.
-inline constexpr int64_t kQuickReturnUs = 1'000'000;
-inline constexpr uint8_t kQuickReturnsMax = 5;
+// Deploys are rare. A handler that returns within this time again and again is a loop, and resumes this often in a row.
+inline constexpr int64_t kQuickReturnUs = 60'000'000;
+inline constexpr uint8_t kQuickReturnsMax = 10;
 // Stands for the limit of a queue that has none.
 inline constexpr uint32_t kAttemptsAssumed = 20;
 // A search reads past this many tasks whose groups are paused or busy.

@@ -8,7 +8,7 @@ namespace fila::sim {
 namespace {
 
 constexpr uint32_t kAttemptsWithoutLimit = 20;
-constexpr int kQuickReturnsInARow = 5;
+constexpr int kQuickReturnsInARow = 10;
 
 }  // namespace
 
@@ -32,7 +32,7 @@ void QueueOracle::AcquitIfAdvanced(Task* task) const {
 void QueueOracle::HandBack(Task* task) const {
   task->resumes = false;
   if (!task->advanced || task->suspect) return;
-  const bool quick = now_.cluster_time_us - task->leased_us < kSecond;
+  const bool quick = now_.cluster_time_us - task->leased_us < 60 * kSecond;
   task->quick_returns = quick ? task->quick_returns + 1 : 0;
   task->resumes = task->quick_returns <= kQuickReturnsInARow;
 }

@@ -63,6 +63,10 @@ TEST_F(TaskResume, HalfDoneTasksGoOnAfterEveryDeploy) {
   for (int deploys = 0; deploys < 20; ++deploys) {
     const LeaseOutcome running = Take(2);
     ASSERT_THAT(Ids(running), ElementsAre("a", "b")) << deploys;
+    if (deploys % kQuickReturnsMax == kQuickReturnsMax - 1) {
+      for (const LeasedTaskOutcome& task : running.tasks()) Run({Extend(task.task_id(), task.token(), 90 * kSecondUs)});
+      Pass(60 * kSecondUs);
+    }
     Deploy(running);
   }
   EXPECT_THAT(Drain(), ElementsAre("a", "b", "c", "d"));
@@ -136,10 +140,11 @@ TEST_F(TaskResume, APoisonTaskThatAlwaysSavesDiesAlone) {
   }
 }
 
-TEST_F(TaskResume, ALoopThatSavesAndSnoozesAtOnceStarvesNobody) {
+TEST_F(TaskResume, ALoopThatSavesAndSnoozesStarvesNobody) {
   Run({Enqueue({"loop", "other"})});
   int runs = 0;
   for (LeasedTaskOutcome task = TakeOne(); task.task_id() == "loop" && runs < 100; task = TakeOne(), ++runs) {
+    Pass(20 * kSecondUs);
     Save(task);
     Run({Snooze(task, 0)});
   }

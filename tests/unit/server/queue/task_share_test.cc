@@ -112,6 +112,13 @@ TEST_F(TaskShare, AGroupThatHoldsALongTaskGetsFewerTurns) {
   EXPECT_EQ(std::ranges::count(Cycle(180), 'a'), 10);
 }
 
+TEST_F(TaskShare, TwoLongTasksDoNotStopAGroupBesideManyOthers) {
+  Fill("a", 20);
+  Hold(2);
+  Fill("bcdefghijk", 100);
+  EXPECT_EQ(std::ranges::count(Cycle(800), 'a'), 3);
+}
+
 TEST_F(TaskShare, SlowAndQuickTasksEachKeepHalfOfTheSlots) {
   Fill("ab", 1000);
   Hold(8);
