@@ -145,6 +145,62 @@ class CustomersWithoutNodes(unittest.IsolatedAsyncioTestCase):
         self.assertEqual([[task.task_id for task in request.tasks] for _, request in self.cluster.asked],
                          [["a1", "b1"], ["a1"], ["a2", "b2", "1", "2"]])
 
+    def limit_groups(self, room):
+        """Lets the groups in `room` take only so many more tasks. Returns the list of the ids that are added."""
+        added = []
+
+        def result(task):
+            if room.get(task.group) == 0:
+                return queue_pb2.EnqueueResult(
+                    error=logic_test.status("RESOURCE_EXHAUSTED", "QUEUE_FULL", retry_after=0.5, group=task.group))
+            if task.group in room:
+                room[task.group] -= 1
+            added.append(task.task_id)
+            return queue_pb2.EnqueueResult(receipt=queue_pb2.Receipt(task_id=task.task_id))
+
+        self.cluster.receipts = lambda request: queue_pb2.EnqueueBatchResponse(results=map(result, request.tasks))
+        return added
+
+    def test_a_full_group_is_retried_while_an_iterator_goes_on(self):
+        room = {"ana": 0, "stuck": 0}
+        added, seen = self.limit_groups(room), []
+
+        def tasks():
+            for number in range(10_000):
+                if number % 1000 == 500:
+                    self.cluster.now += 20  # in all, the stuck group waits longer than the timeout
+                    room["ana"] = 100
+                    seen.append(sum(one.startswith("ana") for one in added))
+                group = ("ana", "stuck", "bob", "bob")[number % 4]
+                yield fila.NewTask("", id=f"{group}-{number:05}", group=group)
+            sent = [task.group for _, request in self.cluster.asked for task in request.tasks]
+            self.assertLess(sent.count("stuck"), 250 + 10)  # the first batch, and one task for each retry
+            self.assertLess(sent.count("ana"), 2 * 1000)
+            room.clear()
+
+        self.assertEqual(len(self.cluster.carry_out(self.calls.enqueue_many("q", tasks()))), 10_000)
+        self.assertEqual(seen[2:], list(range(200, 1000, 100)))
+        for group in "ana", "stuck":
+            ids = [one for one in added if one.startswith(group)]
+            self.assertEqual((ids, len(ids)), (sorted(set(ids)), 2500))
+
+    def test_a_retry_waits_for_its_pause_and_for_older_tasks_with_its_key(self):
+        room = {"zoe": 0}
+        added = self.limit_groups(room)
+
+        def tasks():
+            yield fila.NewTask("", id="old", group="zoe", replace_key="k")
+            yield fila.NewTask("", id="new", group="ana", replace_key="k")
+            for step, tries in enumerate((1, 2, 3)):
+                yield from [""] * 3000
+                sent = [task.task_id for _, request in self.cluster.asked for task in request.tasks]
+                self.assertEqual((sent.count("old"), sent.count("new")), (tries, step // 2))
+                self.cluster.now += 1
+                room["zoe"] = step
+
+        self.cluster.carry_out(self.calls.enqueue_many("q", tasks()))
+        self.assertEqual([one for one in added if one in ("old", "new")], ["old", "new"])
+
     async def test_a_groups_snooze_is_sent_before_the_next_dequeue(self):
         async def carry_out(steps):
             if len(self.cluster.asked) == 2:

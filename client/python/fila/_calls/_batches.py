@@ -36,7 +36,7 @@ class BatchSize:
 
 
 class Batches:
-    """One call of enqueue_many. Once a full group has refused a task, its tasks wait for all others."""
+    """One call of enqueue_many. Once a full group has refused a task, its tasks wait while the others go on."""
 
     def __init__(self, call: Callable[[Any], Steps[Any]], queue: str, size: BatchSize, timeout: float,
                  set: str) -> None:
@@ -51,6 +51,7 @@ class Batches:
         self._request_id = new_id()
         self._held = HeldTasks(timeout)
         self._held_pause = PAUSE_SECONDS
+        self._retry_at = 0.0  # of the held tasks, while an iterator has more
         self._began = False  # to send
         self._all_read = False
 
@@ -63,7 +64,12 @@ class Batches:
         try:
             for batch in self._cut(iter(list(items)) if isinstance(tasks, Sized) else items):
                 self._began = True
+                held_before = bool(self._held)
                 yield from self._send(batch)
+                if not held_before:
+                    self._retry_at = _clock.now() + self._held_pause
+                if self._held and not self._all_read and _clock.now() >= self._retry_at:
+                    yield from self._retry_held()
                 if self._held.bytes > HELD_BYTES_MOST and not self._all_read:
                     yield from self._send_held()
             yield from self._send_held()
@@ -86,6 +92,20 @@ class Batches:
             yield Pause(self._held_pause)
             for batch in self._cut(iter(self._held.take())):
                 yield from self._send(batch)
+
+    def _retry_held(self) -> Steps[None]:
+        """Sends each group 1, 2, 4... of its tasks until it refuses some, so one that is still full costs one task."""
+        began, held = _clock.now(), self._held
+        groups, most = held.groups(), 1
+        while items := held.take_first(groups, most):
+            self._held = held.for_retry()
+            for batch in self._cut(iter(items)):
+                yield from self._send(batch)
+            held.put_back(self._held)
+            groups = (groups - self._held.groups()) & held.groups()
+            self._held, most = held, min(2 * most, BATCH_TASKS)
+        # However many groups are full, the iterator gets half of the time.
+        self._retry_at = _clock.now() + max(self._held_pause, _clock.now() - began)
 
     def _waits_for_others(self, refusal: Error) -> bool:
         """Whether a task that is refused for the moment is held, instead of being sent again at once."""
