@@ -2,13 +2,16 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <chrono>
 #include <deque>
 #include <fstream>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <thread>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
@@ -32,6 +35,8 @@
 namespace fila::cli {
 namespace {
 
+using Clock = std::chrono::steady_clock;
+
 struct ImportSettings {
   std::string file;
   std::string queue;  // empty: each task's own
@@ -46,6 +51,7 @@ constexpr size_t kBatchBytes = size_t{256} << 10;  // a batch ends with the task
 constexpr absl::Duration kShiftMax = absl::Seconds(1);
 constexpr size_t kDueOrdersMax = 100'000;
 constexpr size_t kAsideBytesMax = size_t{64} << 20;  // beyond this, the import waits for the full groups
+constexpr Clock::duration kRoundPause = std::chrono::milliseconds(500);  // what a full group asks for
 
 // A line of the summary.
 struct Count {
@@ -84,41 +90,73 @@ struct Pending {
   bool expires_first = false;  // before it is due, so it can only run without its ttl
 };
 
-// The tasks of full groups. They are sent last, in their order, so that other groups need not wait for them.
+// The tasks of full groups. They wait here, in their order, so that other groups need not wait for them.
 class Aside {
  public:
+  using Name = std::pair<std::string, std::string>;  // in a queue
+  struct Group {
+    std::map<uint64_t, Pending> tasks;            // by number
+    absl::Status refusal;                         // the last one
+    std::optional<Clock::time_point> full_since;  // the first retry of those that have added nothing
+  };
+
   explicit Aside(const ImportSettings& settings) : settings_(settings) {}
 
-  void AddGroup(const std::string& queue, const std::string& group) { groups_.emplace(queue, group); }
+  // A group stays, even without tasks, until it is removed.
+  Group& Add(const Name& group) { return groups_[group]; }
+  void Remove(const Name& group) { groups_.erase(group); }
   // Takes the task if it must not pass one that is here.
   bool Keeps(Pending& pending) {
     if (groups_.empty()) return false;
-    const v1::NewTask& task = pending.saved.task;
-    const Name group(pending.saved.queue, task.group());
-    const Name key(pending.saved.queue, settings_.keep_replace_keys ? task.replace_key() : "");
+    const Name group(pending.saved.queue, pending.saved.task.group());
+    const Name key = KeyOf(pending);
     if (!groups_.contains(group) && !keys_.contains(key)) return false;
-    groups_.insert(group);
-    if (!key.second.empty()) keys_.insert(key);
-    bytes_ += task.ByteSizeLong() + sizeof(Pending);
-    tasks_.emplace(pending.number, std::move(pending));
+    if (!key.second.empty()) keys_[key].insert(pending.number);
+    bytes_ += BytesOf(pending);
+    groups_[group].tasks.emplace(pending.number, std::move(pending));
     return true;
   }
-  bool full() const { return bytes_ > kAsideBytesMax; }
-  const Pending* first() const { return tasks_.empty() ? nullptr : &tasks_.begin()->second; }
-  Pending TakeFirst() {
-    groups_.clear();
-    keys_.clear();
-    bytes_ = 0;
-    return std::move(tasks_.extract(tasks_.begin()).mapped());
+  // A batch of the group's first tasks. It ends before one that waits for another group's task with its key.
+  std::deque<Pending> Take(Group& group, size_t most) {
+    std::deque<Pending> batch;
+    for (size_t bytes = 0; !group.tasks.empty() && batch.size() < most && bytes < kBatchBytes;) {
+      const Pending& next = group.tasks.begin()->second;
+      if (const auto key = keys_.find(KeyOf(next)); key != keys_.end()) {
+        if (*key->second.begin() != next.number) break;
+        key->second.erase(next.number);
+        if (key->second.empty()) keys_.erase(key);
+      }
+      bytes += next.saved.task.ByteSizeLong();
+      bytes_ -= BytesOf(next);
+      batch.push_back(std::move(group.tasks.extract(group.tasks.begin()).mapped()));
+    }
+    return batch;
   }
+  // The groups that have tasks, in the order of their first ones.
+  std::vector<Name> Names() const {
+    std::map<uint64_t, Name> names;
+    for (const auto& [name, group] : groups_) {
+      if (!group.tasks.empty()) names.emplace(group.tasks.begin()->first, name);
+    }
+    std::vector<Name> sorted;
+    for (auto& [number, name] : names) sorted.push_back(std::move(name));
+    return sorted;
+  }
+  const Pending* First() const {
+    const std::vector<Name> names = Names();
+    return names.empty() ? nullptr : &groups_.at(names.front()).tasks.begin()->second;
+  }
+  size_t bytes() const { return bytes_; }
 
  private:
-  using Name = std::pair<std::string, std::string>;  // in a queue
+  static size_t BytesOf(const Pending& pending) { return pending.saved.task.ByteSizeLong() + sizeof(Pending); }
+  Name KeyOf(const Pending& pending) const {
+    return {pending.saved.queue, settings_.keep_replace_keys ? pending.saved.task.replace_key() : ""};
+  }
 
   const ImportSettings& settings_;
-  std::map<uint64_t, Pending> tasks_;  // by number
-  std::set<Name> groups_;
-  std::set<Name> keys_;
+  std::map<Name, Group> groups_;
+  std::map<Name, std::set<uint64_t>> keys_;  // the numbers of the tasks with each
   size_t bytes_ = 0;
 };
 
@@ -127,6 +165,7 @@ struct Target {
   std::optional<bool> ordered;                 // whether its groups are; asked only if that matters, and is allowed
   bool had_fifo_groups = false;                // where its tasks were saved
   std::map<std::string, DueOrder> due_orders;  // by FIFO group; "" has all other tasks
+  bool was_full = false;
   // The node logs each denied call, so the import asks only once.
   bool stats_denied = false;
   bool get_denied = false;
@@ -184,13 +223,13 @@ class Importer {
         options_(WithoutLog(OptionsOf(common))),
         client_(options_) {}
 
-  // Returns the exit code.
-  int Run(JsonObjects& input, Format format) {
-    const absl::Status status = Import(input);
+  // Returns the exit code. `pipe` is what `input` reads, or null if that can't be awaited.
+  int Run(JsonObjects& input, InterruptibleInput* pipe, Format format) {
+    const absl::Status status = Import(input, pipe);
     progress_.Clear();
     const Pending next{.saved = {}, .line = input.line(), .number = read_ + 1};
     const Pending& failed = pending_.empty() ? next : pending_.front();
-    const Pending* aside = aside_.first();
+    const Pending* aside = aside_.First();
     const Pending& first = aside != nullptr && aside->number < failed.number ? *aside : failed;
     PrintSummary(format, status.ok() ? 0 : first.line);
     if (!status.ok()) return ReportStop(status, failed, first);
@@ -202,17 +241,17 @@ class Importer {
   }
 
  private:
-  absl::Status Import(JsonObjects& input) {
+  absl::Status Import(JsonObjects& input, InterruptibleInput* pipe) {
     for (nlohmann::json object;;) {
       const absl::StatusOr<bool> more = input.Next(object);
       if (stopped_) return absl::CancelledError();
-      if (more.ok() && !*more) return FlushAll();
+      if (more.ok() && !*more) return FlushDownTo(0);
       absl::StatusOr<SavedTask> saved = more.ok() ? ReadSavedTask(object) : more.status();
       if (saved.ok() && !settings_.queue.empty()) saved->queue = settings_.queue;
       if (!saved.ok() || saved->queue != queue_) {
         if (absl::Status sent = Flush(); !sent.ok()) return sent;
         if (!saved.ok()) return saved.status();
-        ChooseQueue(saved->queue);
+        queue_ = saved->queue;
       }
       pending_bytes_ += saved->task.ByteSizeLong();
       const bool shows_fifo = saved->in_fifo_group && !std::exchange(targets_[queue_].had_fifo_groups, true);
@@ -222,55 +261,103 @@ class Importer {
         if (const absl::StatusOr<bool> fifo = HasFifoGroups(targets_[queue_]); !fifo.ok()) return fifo.status();
       }
       if (pending_.size() < kBatchTasksMax && pending_bytes_ < kBatchBytes && !input.Drained()) continue;
-      if (absl::Status sent = aside_.full() ? FlushAll() : Flush(); !sent.ok()) return sent;
+      absl::Status sent = FlushDownTo(kAsideBytesMax);
+      const auto silent = [&] { return pipe != nullptr && input.Drained() && !pipe->Await(next_round_); };
+      if (sent.ok() && aside_.bytes() > 0 && Clock::now() >= next_round_) sent = RetryGroups().status();
+      while (sent.ok() && aside_.bytes() > 0 && silent()) sent = RetryGroups().status();
+      if (!sent.ok()) return sent;
     }
   }
 
-  void ChooseQueue(const std::string& queue) {
+  // Also waits for room in full groups, until at most `bytes` are aside, or all that are left have stayed full.
+  absl::Status FlushDownTo(size_t bytes) {
+    if (absl::Status sent = Flush(); !sent.ok()) return sent;
+    for (; aside_.bytes() > bytes; std::this_thread::sleep_for(kRoundPause)) {
+      const absl::StatusOr<bool> in_time = RetryGroups();
+      if (!in_time.ok() || aside_.bytes() <= bytes) return in_time.status();
+      if (*in_time) continue;
+      Aside::Group& first = aside_.Add(aside_.Names().front());
+      pending_ = aside_.Take(first, 1);
+      return DescribeForTask(first.refusal, pending_.front().saved.task.payload().size());
+    }
+    return absl::OkStatus();
+  }
+
+  // One round: gives each group the tasks that it has room for. Returns whether a full one has time left.
+  absl::StatusOr<bool> RetryGroups() {
+    const Clock::time_point began = Clock::now();
+    bool in_time = false;
+    std::vector<Aside::Name> names = aside_.Names();
+    for (bool again = true; again;) {  // for those that wait only for a replace key
+      const uint64_t before = counted_;
+      for (const Aside::Name& name : std::exchange(names, {})) {
+        Aside::Group& group = aside_.Add(name);
+        if (absl::Status sent = Retry(name.first, group); !sent.ok()) return sent;
+        if (group.tasks.empty()) {
+          aside_.Remove(name);
+        } else if (group.refusal.ok()) {
+          names.push_back(name);
+        } else {
+          if (!group.full_since.has_value()) group.full_since = Clock::now();
+          in_time |= absl::FromChrono(Clock::now() + kRoundPause - *group.full_since) < options_.timeout;
+        }
+      }
+      again = counted_ > before;
+    }
+    // However many groups are full, the input gets half of the time.
+    next_round_ = Clock::now() + std::max(kRoundPause, Clock::now() - began);
+    return in_time;
+  }
+
+  // Sends the group's tasks until it refuses a single one. So a group without room costs only one task.
+  absl::Status Retry(const std::string& queue, Aside::Group& group) {
     queue_ = queue;
-    queue_was_full_ = false;
-  }
-
-  // Also sends the tasks of full groups, and waits for room there.
-  absl::Status FlushAll() {
-    absl::Status status = Flush();
-    waits_for_groups_ = true;
-    while (status.ok() && aside_.first() != nullptr) {
-      ChooseQueue(aside_.first()->saved.queue);
-      queue_was_full_ = true;
-      pending_.push_back(aside_.TakeFirst());
-      status = Flush();
+    for (size_t most = 1;;) {
+      group.refusal = absl::OkStatus();
+      pending_ = aside_.Take(group, most);
+      const size_t size = pending_.size();
+      if (size == 0) return absl::OkStatus();
+      const uint64_t before = counted_;
+      size_t batch_tasks = size;
+      if (absl::Status sent = Flush(batch_tasks); !sent.ok()) return sent;
+      if (counted_ > before) group.full_since.reset();
+      if (!group.refusal.ok() && size == 1) return absl::OkStatus();
+      most = group.refusal.ok() ? std::min(2 * size, kBatchTasksMax) : 1;
     }
-    waits_for_groups_ = false;
-    queue_was_full_ = false;
-    return status;
   }
 
   // The group is that of one of the first `size` pending tasks. If the refusal names none of them, it is the first.
-  void SetAside(const std::string& group, size_t size) {
+  void SetAside(const absl::Status& refusal, size_t size) {
+    const std::string group = client::FullGroupOf(refusal).value_or("");
     const auto sent = std::ranges::subrange(pending_.begin(), pending_.begin() + static_cast<std::ptrdiff_t>(size));
     const bool named = std::ranges::any_of(sent, [&](const Pending& one) { return one.saved.task.group() == group; });
-    aside_.AddGroup(queue_, named ? group : pending_.front().saved.task.group());
+    aside_.Add({queue_, named ? group : pending_.front().saved.task.group()}).refusal = refusal;
     for (Pending& pending : std::exchange(pending_, {})) {
       if (!aside_.Keeps(pending)) pending_.push_back(std::move(pending));
     }
   }
 
-  // An error is about the first task that is still pending.
-  absl::Status Flush() {
+  absl::Status Flush() { return Flush(batch_tasks_); }
+
+  // An error is about the first task that is still pending. `batch_tasks` is the size of the next batch.
+  absl::Status Flush(size_t& batch_tasks) {
     while (!pending_.empty()) {
       if (stopped_) return absl::CancelledError();
       // A batch may never fit into a small queue.
-      const size_t size = queue_was_full_ ? 1 : std::min(batch_tasks_, pending_.size());
+      const size_t size = targets_[queue_].was_full ? 1 : std::min(batch_tasks, pending_.size());
       absl::Status status = Send(size);
-      batch_tasks_ = status.ok() ? std::min(2 * batch_tasks_, kBatchTasksMax) : 1;
+      batch_tasks = status.ok() ? std::min(2 * batch_tasks, kBatchTasksMax) : 1;
       if (status.ok()) continue;
-      if (client::OutcomeUnknown(status) || absl::IsUnavailable(status)) return status;
-      if (const auto group = client::FullGroupOf(status); group.has_value() && !waits_for_groups_) {
-        SetAside(*group, size);
+      // After an attempt without an answer, a refusal names no group. A retry is safe, because it has the same ids.
+      const bool unsure = client::OutcomeUnknown(status) && client::ReasonOf(status) == "QUEUE_FULL" &&
+                          !pending_.front().saved.task.group().empty();
+      maybe_added_ |= unsure;
+      if (unsure || client::FullGroupOf(status).has_value()) {
+        SetAside(status, size);
         continue;
       }
-      if (client::ReasonOf(status) == "QUEUE_FULL") queue_was_full_ = true;
+      if (client::OutcomeUnknown(status) || absl::IsUnavailable(status)) return status;
+      if (client::ReasonOf(status) == "QUEUE_FULL") targets_[queue_].was_full = true;
       if (size == 1) status = GetPast(status);
       if (size == 1 && !status.ok()) return DescribeForTask(status, pending_.front().saved.task.payload().size());
     }
@@ -361,8 +448,7 @@ class Importer {
 
   absl::StatusOr<std::vector<absl::StatusOr<client::Enqueued>>> Enqueue(v1::EnqueueBatchRequest request) {
     const auto has_group = [](const v1::NewTask& task) { return !task.group().empty(); };
-    if (waits_for_groups_ || std::ranges::none_of(request.tasks(), has_group))
-      return client_.EnqueueBatch(std::move(request));
+    if (std::ranges::none_of(request.tasks(), has_group)) return client_.EnqueueBatch(std::move(request));
     if (!eager_.has_value()) eager_.emplace(options_);
     return eager_->Send(std::move(request));
   }
@@ -451,7 +537,7 @@ class Importer {
     const int code = signal ? kExitStopped : Fail(console_, Place(failed), status);
     const char* const rest = counted_ >= first.number ? "only some tasks were added" : "nothing was added";
     progress_.Say(absl::StrCat("stopped ", signal ? "by a signal " : "", "at ", Place(first), ": from there on, ",
-                               unknown ? "some tasks may have been added" : rest,
+                               unknown || maybe_added_ ? "some tasks may have been added" : rest,
                                "; to go on, import the whole input again, with --resume ", request_id_));
     return code;
   }
@@ -465,14 +551,14 @@ class Importer {
   client::Client client_;
   std::optional<EagerSender> eager_;
   Aside aside_{settings_};
-  bool waits_for_groups_ = false;
+  bool maybe_added_ = false;      // a task that was then set aside
+  Clock::time_point next_round_;  // of retries, while there is more input
   // Of all tasks, because batches are split and sent again.
   const std::string request_id_ = settings_.resume.empty() ? client::MakeRequestId() : settings_.resume;
   std::deque<Pending> pending_;
   size_t pending_bytes_ = 0;
   std::string queue_;  // of all pending tasks
   std::map<std::string, Target> targets_;
-  bool queue_was_full_ = false;
   size_t batch_tasks_ = 1;
   std::map<const Count*, uint64_t> counts_;
   uint64_t read_ = 0;
@@ -492,7 +578,8 @@ int RunImport(const Common& common, const ImportSettings& settings, Console& con
     if (console.in_buffer != nullptr) console.in_buffer->End();
   });
   JsonObjects input(from_stdin ? *console.in.rdbuf() : file);
-  return Importer(common, settings, console, stopped).Run(input, common.format);
+  return Importer(common, settings, console, stopped)
+      .Run(input, from_stdin ? console.in_buffer : nullptr, common.format);
 }
 
 }  // namespace

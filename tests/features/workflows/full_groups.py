@@ -9,6 +9,12 @@ from harness import PATIENCE_SECONDS, wait_until
 from stage import Case, lease_of
 
 
+def lines(queue: str, *ids: str, **fields: str) -> str:
+    """Saved tasks. Each id begins with its group."""
+    tasks = ({"queue": queue, "task_id": one, "group": one.split("-")[0], "state": "TASK_STATE_READY"} for one in ids)
+    return "".join(json.dumps({"task": task | fields, "payload": "x"}) + "\n" for task in tasks)
+
+
 class FullGroups(Case):
     def refusal(self, *call: Any) -> Any:
         with self.assertRaises(harness.cluster.Refused) as raised:
@@ -93,3 +99,51 @@ class FullGroups(Case):
         self.assertRegex(done.stderr,
                          r'(?s)"ana" is full.*stopped at line 6: from there on, only some tasks were added')
         self.assertEqual((done.returncode, self.sizes("stops")), (1, {"ana": 5, "bob": 3}))
+
+    def work_off(self, queue: str, done: list[str]) -> int:
+        """Finishes the tasks that can run, and adds their ids to `done`. Returns its length."""
+        if tasks := self.cluster.lease(queue):
+            self.cluster.settle("ack", *tasks)
+            done += [task["task_id"] for task in tasks]
+        return len(done)
+
+    def test_a_stuck_group_holds_up_no_other_full_group_of_an_import(self) -> None:
+        c = self.cluster
+        c.fila("queue", "create", "beside", "--max-tasks-per-group", "5", "--dedup-window", "1h")
+        c.fila("group", "pause", "beside", "stuck")
+        live = [f"live-{number}" for number in range(40)]  # they take longer than the timeout
+        path = c.folder / "beside.json"
+        path.write_text(lines("beside", *(f"stuck-{number}" for number in range(8)), *live))
+        process = self.start("task", "import", "--timeout", "2s", path, stderr=subprocess.PIPE)
+        done: list[str] = []
+        wait_until("it stops", lambda: self.work_off("beside", done) >= 0 and process.poll() is not None)
+        self.work_off("beside", done)
+        out, said = process.communicate()
+        self.assertEqual((done, out, process.returncode), (live, "added: 45\n", 1))
+        self.assertRegex(said, r'(?s)line 6: .*"stuck" is full.*stopped at line 6: from there on, only some tasks')
+        c.fila("group", "update", "beside", "stuck", "--max-tasks", "0")
+        self.assertIn("added: 3\n", c.fila("task", "import", path, "--resume", said.split()[-1]))
+        self.assertEqual(self.sizes("beside"), {"stuck": 8})
+
+    def test_an_import_retries_a_full_group_while_its_pipe_is_open(self) -> None:
+        self.cluster.fila("queue", "create", "piped", "--max-tasks-per-group", "5")
+        process = self.start("task", "import", "-", stdin=subprocess.PIPE)
+        ids = [f"ana-{number}" for number in range(24)]
+        done: list[str] = []
+        for end in 12, 24:
+            process.stdin.write(lines("piped", *ids[end - 12:end]))
+            process.stdin.flush()
+            wait_until("all have run", lambda: self.work_off("piped", done) == end)
+        self.assertEqual((done, process.communicate(timeout=PATIENCE_SECONDS)[0]), (ids, "added: 24\n"))
+
+    def test_no_imported_task_passes_a_waiting_one_with_its_replace_key(self) -> None:
+        c = self.cluster
+        c.fila("queue", "create", "keyed", "--max-tasks-per-group", "1")
+        path = c.folder / "keyed.json"
+        path.write_text(lines("keyed", "zoe-0") + lines("keyed", "zoe-1", "ana-0", replace_key="k")
+                        + lines("keyed", "bob-0"))
+        process = self.start("task", "import", "--keep-replace-keys", "--timeout", "1h", path)
+        wait_until("the others are there", lambda: self.sizes("keyed") == {"zoe": 1, "bob": 1})
+        c.fila("group", "update", "keyed", "zoe", "--max-tasks", "0")
+        self.assertEqual(process.communicate(timeout=PATIENCE_SECONDS)[0], "added: 4\n")
+        self.assertEqual({task["task_id"] for task in c.lease("keyed")}, {"zoe-0", "ana-0", "bob-0"})
