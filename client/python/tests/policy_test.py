@@ -45,8 +45,12 @@ class Policy(unittest.TestCase):
             for group, kind, *digits in events:
                 if kind == "=":
                     groups.ended(group, int("".join(digits)) / 1000)
+                elif kind == "*":
+                    for _ in range(int("".join(digits))):
+                        groups.began(group)
+                        groups.ended(group, 0.001)
                 else:
-                    {"+": groups.began, "!": groups.kept_waiting}[kind](group)
+                    {"+": groups.began, "?": groups.held_back, "!": groups.kept_waiting}[kind](group)
             self.assertEqual(groups.allows_prefetch(), prefetch == "yes", events)
             self.assertEqual(groups.allows_start("a"), start == "yes", events)
 

@@ -94,6 +94,15 @@ class NewGroup(unittest.TestCase):
         self.reserve.add([mock.Mock(group="quick", last_attempt=False)], 1, math.inf, 0.2)
         self.assertEqual(self.reserve.wanted(2), (5, 0))
 
+    def test_ends_the_prefetch_as_soon_as_it_waits_if_it_was_slow(self) -> None:
+        self.begin(more=100)
+        self.reserve.groups.ended("new", 2.0)
+        self.assertTrue(self.reserve.next(0.0))
+        self.reserve.groups.began("new")
+        self.assertTrue(self.reserve.groups.allows_prefetch())
+        self.assertIsNone(self.reserve.next(0.0))
+        self.assertFalse(self.reserve.groups.allows_prefetch())
+
 
 class Workers(unittest.IsolatedAsyncioTestCase):
     async def test_return_their_reserve_for_a_task_with_a_key_and_keep_the_order(self) -> None:

@@ -1,36 +1,43 @@
 // Keeps an automatic prefetch from giving every slot to a group with slow tasks. Pure. Times are in milliseconds.
 //
-// - The worker doesn't prefetch while it runs a task of a slow group. The node then chooses for each free slot.
 // - A group that isn't known to be quick gets only a quarter of the slots from the reserve. Its next task waits until a
 //   handler shows that it is quick. If none does within SLOW, the group is slow, and the reserve goes back.
+// - Slow groups get that quarter together. While they run more, the worker doesn't prefetch, so the node chooses for each free slot.
+// - If a slow group's task has to wait in the reserve, the worker doesn't prefetch while it runs any slow task. It tries again
+//   after a pause, which is twice as long each time.
 //
 // client/python/fila/_work/_group_speeds.py has the same rules, and says why.
 
 export const SLOW = 100;
 const SAMPLE_MOST = 1000;  // so one outlier doesn't make a quick group slow
 const GROUPS_MOST = 1000;  // then it forgets them all
+const FIRST_PAUSE_STARTS = 1000, PAUSE_STARTS_MOST = 32_000;  // a pause lasts for so many starts of any group
 
 /** Tasks without a group count as the group "". */
 export class GroupSpeeds {
   private readonly trialSlots: number;
   private readonly times = new Map<string, number>();  // moving averages
   private readonly running = new Map<string, number>();
+  private pauseLeft = 0;
+  private nextPause = FIRST_PAUSE_STARTS;
 
   constructor(slots: number) {
     this.trialSlots = Math.max(Math.floor(slots / 4), 1);
   }
 
   allowsPrefetch(): boolean {
-    return [...this.running.keys()].every((group) => (this.times.get(group) ?? 0) < SLOW);
+    return this.slowRunning() <= (this.pauseLeft ? 0 : this.trialSlots);
   }
 
   /** Of a prefetched task. */
   allowsStart(group: string): boolean {
-    return (this.times.get(group) ?? SLOW) < SLOW || (this.running.get(group) ?? 0) < this.trialSlots;
+    if (this.isSlow(group)) return this.slowRunning() < this.trialSlots;
+    return this.times.has(group) || (this.running.get(group) ?? 0) < this.trialSlots;
   }
 
   began(group: string): void {
     this.running.set(group, (this.running.get(group) ?? 0) + 1);
+    this.pauseLeft = Math.max(this.pauseLeft - 1, 0);
   }
 
   ended(group: string, time: number): void {
@@ -41,9 +48,24 @@ export class GroupSpeeds {
     this.note(group, soFar + (sample - soFar) / 16);
   }
 
+  /** A prefetched task of this group may not start yet. */
+  heldBack(group: string): void {
+    if (!this.isSlow(group) || this.pauseLeft) return;
+    [this.pauseLeft, this.nextPause] = [this.nextPause, Math.min(2 * this.nextPause, PAUSE_STARTS_MOST)];
+  }
+
   /** The reserve has gone back while it waited for a handler of this group. */
   keptWaiting(group: string): void {
     this.note(group, this.times.get(group) ?? 2 * SLOW);
+    this.heldBack(group);
+  }
+
+  private isSlow(group: string): boolean {
+    return (this.times.get(group) ?? 0) >= SLOW;
+  }
+
+  private slowRunning(): number {
+    return [...this.running].reduce((sum, [group, count]) => this.isSlow(group) ? sum + count : sum, 0);
   }
 
   private note(group: string, time: number): void {

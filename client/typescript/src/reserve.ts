@@ -78,7 +78,10 @@ export class Reserve {
   next(now: number): Waiting | undefined {
     const [first] = this.waiting, isOnTrial = first && this.hasPrefetched && !this.groups.allowsStart(first.leased.group ?? "");
     this.trialEnds = isOnTrial ? Math.min(this.trialEnds, now + SLOW) : Infinity;
-    if (isOnTrial) return undefined;
+    if (isOnTrial) {
+      this.groups.heldBack(first.leased.group ?? "");
+      return undefined;
+    }
     if (first && claim(first)) return this.waiting.shift();
     if (first) first.until = -Infinity;
     return undefined;

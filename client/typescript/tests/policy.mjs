@@ -32,8 +32,9 @@ for (const [slots, inHand, reserve, count, prefetch] of rows("dequeues", Number)
   assert.deepEqual(policy.tasksWanted(slots, inHand, reserve), {count, prefetch});
 }
 for (const [slots, prefetch, start, ...events] of rows("group_speeds")) {
-  const groups = new GroupSpeeds(Number(slots)), methods = {"+": "began", "=": "ended", "!": "keptWaiting"};
-  for (const event of events) groups[methods[event[1]]](event[0], Number(event.slice(2)));
+  const groups = new GroupSpeeds(Number(slots)), methods = {"+": "began", "=": "ended", "?": "heldBack", "!": "keptWaiting"};
+  const spelledOut = (event) => event[1] === "*" ? Array(Number(event.slice(2))).fill([`${event[0]}+`, `${event[0]}=1`]).flat() : event;
+  for (const event of events.flatMap(spelledOut)) groups[methods[event[1]]](event[0], Number(event.slice(2)));
   assert.deepEqual([groups.allowsPrefetch(), groups.allowsStart("a")], [prefetch === "yes", start === "yes"], events.join(" "));
 }
 for (const [code, reason, ...steps] of rows("refusals")) {

@@ -83,6 +83,7 @@ class PrefetchBuffer:
     def next(self, now: float) -> Optional[Task]:
         """For a free slot. If it returns None, the deadline may have moved up."""
         if self._has_prefetched and not self.groups.allows_start(self._tasks[0][0].group):
+            self.groups.held_back(self._tasks[0][0].group)
             self._trial_ends = min(self._trial_ends, now + SLOW_SECONDS)
             return None
         self._trial_ends = math.inf

@@ -66,8 +66,10 @@ class Reserve {
     next(now) {
         const [first] = this.waiting, isOnTrial = first && this.hasPrefetched && !this.groups.allowsStart(first.leased.group ?? "");
         this.trialEnds = isOnTrial ? Math.min(this.trialEnds, now + group_speeds_js_1.SLOW) : Infinity;
-        if (isOnTrial)
+        if (isOnTrial) {
+            this.groups.heldBack(first.leased.group ?? "");
             return undefined;
+        }
         if (first && (0, keeper_messages_js_1.claim)(first))
             return this.waiting.shift();
         if (first)

@@ -48,8 +48,10 @@ export class Reserve {
     next(now) {
         const [first] = this.waiting, isOnTrial = first && this.hasPrefetched && !this.groups.allowsStart(first.leased.group ?? "");
         this.trialEnds = isOnTrial ? Math.min(this.trialEnds, now + SLOW) : Infinity;
-        if (isOnTrial)
+        if (isOnTrial) {
+            this.groups.heldBack(first.leased.group ?? "");
             return undefined;
+        }
         if (first && claim(first))
             return this.waiting.shift();
         if (first)
