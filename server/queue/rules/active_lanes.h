@@ -13,7 +13,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <tuple>
 #include <utility>
 
 #include "absl/container/btree_set.h"
@@ -36,10 +35,12 @@ struct Share {
 // A lane that waits for a delivery. They are sorted by load, and those with equal shares are neighbours.
 struct Contender {
   bool operator<(const Contender& other) const {
-    const auto key = [](const Contender& a, const Contender& b) {
-      return std::tuple(a.share.held * b.share.weight, a.share.held, !a.resumes, a.turn, a.lane);
-    };
-    return key(*this, other) < key(other, *this);
+    const uint64_t load = share.held * other.share.weight;
+    const uint64_t other_load = other.share.held * share.weight;
+    if (load != other_load) return load < other_load;
+    if (share.held != other.share.held) return share.held < other.share.held;
+    if (resumes != other.resumes) return resumes;
+    return turn != other.turn ? turn < other.turn : lane < other.lane;
   }
 
   Share share;

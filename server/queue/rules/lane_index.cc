@@ -130,16 +130,24 @@ uint64_t LaneIndex::TurnAfterParking(const LaneRow& lane, uint64_t plain_turn) {
   if (front == kParked) return 0;
   const uint64_t turn = lane.turn.number();
   // Further ahead, it would make the next search pass all turns that were taken meanwhile.
-  return turn <= front ? front - 1 : IfFree(lane, turn);
+  return turn <= front ? TurnBefore(lane, front) : IfFree(lane, turn);
 }
 
 uint64_t LaneIndex::TurnAtRest(const LaneRow& lane, uint64_t next_turn) {
+  if (uint64_t& shared_until = Of(lane.lanes).shared_until; shared_until == kParked) shared_until = next_turn;
   const uint64_t turn = lane.turn.number();
   const uint64_t front = next_turn - turn > kTurnsPassedMax ? FirstTurn(lane.lanes, lane.priority) : kParked;
-  return front != kParked && turn + kTurnsPassedMax < front ? front - 1 : IfFree(lane, turn);
+  return front != kParked && turn + kTurnsPassedMax < front ? TurnBefore(lane, front) : IfFree(lane, turn);
+}
+
+uint64_t LaneIndex::TurnBefore(const LaneRow& lane, uint64_t front) {
+  uint64_t& shared_until = Of(lane.lanes).shared_until;
+  shared_until = std::max(shared_until, front - 1);
+  return front - 1;
 }
 
 uint64_t LaneIndex::IfFree(const LaneRow& lane, uint64_t turn) {
+  if (turn > Of(lane.lanes).shared_until) return turn;
   return ledger_->uncounted().Get(TurnKey(lane.lanes, lane.priority, turn, &key_), &value_) ? 0 : turn;
 }
 

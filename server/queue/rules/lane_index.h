@@ -58,6 +58,8 @@ class LaneIndex {
     // By priority: there is no turn below this. Saves a search over the turns that were taken.
     std::array<uint64_t, kPriorityMax + 1> first_turn{};
     Priorities has_first;  // a lane is known to have that turn
+    // No two lanes have a turn above this. Only those that go to the front take a number that was given out before.
+    uint64_t shared_until = kParked;
   };
 
   OfQueue& Of(uint32_t lanes);
@@ -65,6 +67,7 @@ class LaneIndex {
   uint64_t FirstTurn(uint32_t lanes, uint32_t priority);
   // 0 if another lane has it.
   uint64_t IfFree(const LaneRow& lane, uint64_t turn);
+  uint64_t TurnBefore(const LaneRow& lane, uint64_t front);
   Priorities PrioritiesOf(uint32_t lanes);
   std::vector<uint32_t> FindAll(uint32_t lanes, Priorities priorities, std::string_view group);
   // `key_` is the lane's name.
