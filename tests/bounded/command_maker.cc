@@ -56,7 +56,7 @@ void CommandMaker::FillField(Message* message, const FieldDescriptor* field, int
     fields.SetBool(message, field, field->real_containing_oneof() != nullptr || random_() % 4 == 0);
   } else if (name.ends_with("_us")) {
     fields.SetInt64(message, field, std::array<int64_t, 2>{0, 60 * kSecondUs}[random_() % 2]);
-  } else if (name == "max_tasks") {
+  } else if (name == "max_tasks" && field->cpp_type() == FieldDescriptor::CPPTYPE_UINT32) {
     fields.SetUInt32(message, field, items_);
   }
 }
