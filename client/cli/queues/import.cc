@@ -329,8 +329,9 @@ class Importer {
   // The group is that of one of the first `size` pending tasks. If the refusal names none of them, it is the first.
   void SetAside(const absl::Status& refusal, size_t size) {
     const std::string group = client::FullGroupOf(refusal).value_or("");
-    const auto sent = std::ranges::subrange(pending_.begin(), pending_.begin() + static_cast<std::ptrdiff_t>(size));
-    const bool named = std::ranges::any_of(sent, [&](const Pending& one) { return one.saved.task.group() == group; });
+    const auto unsent = pending_.begin() + static_cast<std::ptrdiff_t>(size);
+    const bool named =
+        std::any_of(pending_.begin(), unsent, [&](const Pending& one) { return one.saved.task.group() == group; });
     aside_.Add({queue_, named ? group : pending_.front().saved.task.group()}).refusal = refusal;
     for (Pending& pending : std::exchange(pending_, {})) {
       if (!aside_.Keeps(pending)) pending_.push_back(std::move(pending));

@@ -49,7 +49,7 @@ class FullGroupTest : public CustomerFixture {
   }
   LeasedTaskOutcome KillOne() {
     Configure([](auto* settings) { settings->set_max_attempts(1); });
-    const LeasedTaskOutcome task = TakeOne();
+    LeasedTaskOutcome task = TakeOne();
     Run({Nack(task.task_id(), task.token())});
     return task;
   }
