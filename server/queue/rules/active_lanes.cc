@@ -53,23 +53,45 @@ Decision Decide(const Contenders& all, uint64_t next_turn, uint32_t passes) {
 }
 
 void ActiveLanes::Add(uint32_t lanes, uint32_t priority, const Contender& contender) {
-  const bool is_new = by_lane_.try_emplace(contender.lane, Level(lanes, priority), contender).second;
+  const bool is_new = by_lane_.try_emplace(contender.lane, Filed{lanes, priority, contender}).second;
   FILA_INVARIANT(is_new, "a lane has two turns");
-  by_level_[{lanes, priority}].insert(contender);
+  OfQueue& queue = queues_[lanes];
+  Contenders& all = queue.contenders[priority];
+  all.insert(all.end(), contender);  // it has usually just got the last turn
+  queue.busy.active.set(priority);
 }
 
 void ActiveLanes::Remove(uint32_t lane) {
   const auto known = by_lane_.find(lane);
   FILA_INVARIANT(known != by_lane_.end(), "a lane is active, but its group holds no task");
-  const auto level = by_level_.find(known->second.first);
-  level->second.erase(known->second.second);
-  if (level->second.empty()) by_level_.erase(level);
+  const Filed& filed = known->second;
+  const auto queue = queues_.find(filed.lanes);
+  Contenders& all = queue->second.contenders[filed.priority];
+  all.erase(filed.contender);
+  queue->second.busy.active.set(filed.priority, !all.empty());
   by_lane_.erase(known);
+  ForgetIfIdle(queue);
+}
+
+void ActiveLanes::CountLeases(uint32_t lanes, uint32_t priority, int leases) {
+  const auto queue = queues_.try_emplace(lanes).first;
+  queue->second.leases[priority] += static_cast<uint32_t>(leases);
+  queue->second.busy.leased.set(priority, queue->second.leases[priority] != 0);
+  ForgetIfIdle(queue);
+}
+
+void ActiveLanes::ForgetIfIdle(Queues::iterator queue) {
+  if (queue->second.busy.leased.none() && queue->second.busy.active.none()) queues_.erase(queue);
+}
+
+ActiveLanes::Busy ActiveLanes::BusyIn(uint32_t lanes) const {
+  const auto queue = queues_.find(lanes);
+  return queue == queues_.end() ? Busy() : queue->second.busy;
 }
 
 const Contenders& ActiveLanes::Of(uint32_t lanes, uint32_t priority) const {
-  const auto level = by_level_.find({lanes, priority});
-  return level == by_level_.end() ? nobody_ : level->second;
+  const auto queue = queues_.find(lanes);
+  return queue == queues_.end() ? nobody_ : queue->second.contenders[priority];
 }
 
 }  // namespace fila::queue

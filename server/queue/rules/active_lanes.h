@@ -11,12 +11,13 @@
 #ifndef FILA_SERVER_QUEUE_RULES_ACTIVE_LANES_H_
 #define FILA_SERVER_QUEUE_RULES_ACTIVE_LANES_H_
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
-#include <utility>
 
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
+#include "server/queue/rules/lane_index.h"
 
 namespace fila::queue {
 
@@ -65,19 +66,40 @@ Decision Decide(const Contenders& all, uint64_t next_turn, uint32_t passes);
 // their lanes, so it is the same on every node. Not thread-safe.
 class ActiveLanes {
  public:
+  // The priorities of a queue at which a lane has leases, or is active. No other need be searched for a group's lanes.
+  struct Busy {
+    Priorities leased;
+    Priorities active;
+  };
+
   // `lanes` and `priority` are those in the lane's row.
   void Add(uint32_t lanes, uint32_t priority, const Contender& contender);
   void Remove(uint32_t lane);
+  // A lane gains or loses so many leases.
+  void CountLeases(uint32_t lanes, uint32_t priority, int leases);
+  Busy BusyIn(uint32_t lanes) const;
   bool Has(uint32_t lane) const { return by_lane_.contains(lane); }
   // Valid until the next change.
   const Contenders& Of(uint32_t lanes, uint32_t priority) const;
 
  private:
-  using Level = std::pair<uint32_t, uint32_t>;
+  struct OfQueue {
+    std::array<Contenders, kPriorityMax + 1> contenders;
+    std::array<uint32_t, kPriorityMax + 1> leases{};
+    Busy busy;
+  };
+  struct Filed {
+    uint32_t lanes = 0;
+    uint32_t priority = 0;
+    Contender contender;
+  };
+  using Queues = absl::flat_hash_map<uint32_t, OfQueue>;
+
+  void ForgetIfIdle(Queues::iterator queue);
 
   // Never iterate over these: their order differs between nodes.
-  absl::flat_hash_map<Level, Contenders> by_level_;
-  absl::flat_hash_map<uint32_t, std::pair<Level, Contender>> by_lane_;
+  Queues queues_;
+  absl::flat_hash_map<uint32_t, Filed> by_lane_;
   Contenders nobody_;
 };
 

@@ -93,9 +93,8 @@ Share DeliveryRules::ShareOf(const CachedQueue& queue, uint32_t number, const La
   if (Planted(PlantedBug::kSharesIgnored)) return {};
   uint64_t held = lease_index_->LeasedIn(number);
   if (lane.group.empty()) held += lease_index_->LeasedInLine(queue.row.number);
-  if (lane.lanes != 0) {
-    for (const uint32_t other : lanes_->Siblings(lane)) held += lease_index_->LeasedIn(other);
-  }
+  const Priorities leased = lease_index_->active().BusyIn(lane.lanes).leased;
+  for (const uint32_t other : lanes_->Siblings(lane, leased)) held += lease_index_->LeasedIn(other);
   return {.held = held, .weight = WeightOf(queue, lane.group)};
 }
 

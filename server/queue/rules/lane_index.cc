@@ -52,8 +52,10 @@ void LaneIndex::Remember(uint32_t number) {
   }
 }
 
-std::vector<uint32_t> LaneIndex::Siblings(const LaneRow& lane) {
-  return FindAll(lane.lanes, PrioritiesOf(lane.lanes).reset(lane.priority), lane.group);
+std::vector<uint32_t> LaneIndex::Siblings(const LaneRow& lane) { return Siblings(lane, PrioritiesOf(lane.lanes)); }
+
+std::vector<uint32_t> LaneIndex::Siblings(const LaneRow& lane, Priorities among) {
+  return among.reset(lane.priority).none() ? std::vector<uint32_t>() : FindAll(lane.lanes, among, lane.group);
 }
 
 std::vector<uint32_t> LaneIndex::OfGroup(uint32_t lanes, std::string_view group) {
@@ -70,7 +72,7 @@ std::vector<uint32_t> LaneIndex::FindAll(uint32_t lanes, Priorities priorities, 
   return numbers;
 }
 
-LaneIndex::Priorities LaneIndex::PrioritiesOf(uint32_t lanes) {
+Priorities LaneIndex::PrioritiesOf(uint32_t lanes) {
   OfQueue& queue = Of(lanes);
   if (queue.priorities.has_value()) return *queue.priorities;
   Priorities found;

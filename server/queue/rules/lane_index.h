@@ -18,6 +18,8 @@
 
 namespace fila::queue {
 
+using Priorities = std::bitset<kPriorityMax + 1>;
+
 struct Turn {
   uint64_t turn = 0;
   uint32_t lane = 0;
@@ -35,6 +37,8 @@ class LaneIndex {
   void Remove(const LaneRow& lane);
   // The lanes of the same group with other priorities, lowest first.
   std::vector<uint32_t> Siblings(const LaneRow& lane);
+  // The same, but only with these priorities.
+  std::vector<uint32_t> Siblings(const LaneRow& lane, Priorities among);
   // All lanes of a group, in the same order.
   std::vector<uint32_t> OfGroup(uint32_t lanes, std::string_view group);
 
@@ -51,8 +55,6 @@ class LaneIndex {
   std::vector<Turn> Parked(uint32_t lanes, uint32_t priority, uint64_t before, size_t turns_max);
 
  private:
-  using Priorities = std::bitset<kPriorityMax + 1>;
-
   struct OfQueue {
     std::optional<Priorities> priorities;  // all that have a lane, and perhaps more
     // By priority: there is no turn below this. Saves a search over the turns that were taken.

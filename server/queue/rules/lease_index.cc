@@ -30,9 +30,10 @@ void LeaseIndex::Remove(uint32_t queue, const TaskRow& row) {
   if (held.leases.empty()) queues_.erase(queue);
 }
 
-void LeaseIndex::CountIn(uint32_t lane, int leases) {
-  if (leases > 0) ++in_lane_[lane];
-  if (leases < 0) CountDown(&in_lane_, lane);
+void LeaseIndex::CountIn(uint32_t number, const LaneRow& lane, int leases) {
+  if (leases > 0) ++in_lane_[number];
+  if (leases < 0) CountDown(&in_lane_, number);
+  active_.CountLeases(lane.lanes, lane.priority, leases);
 }
 
 uint64_t LeaseIndex::LeasedInLine(uint32_t queue) const {

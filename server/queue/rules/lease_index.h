@@ -32,7 +32,7 @@ class LeaseIndex {
   void Add(uint32_t queue, const TaskRow& row);
   void Remove(uint32_t queue, const TaskRow& row);
   // Lanes calls this just before it changes the lane's row for a lease that begins or ends.
-  void CountIn(uint32_t lane, int leases);
+  void CountIn(uint32_t number, const LaneRow& lane, int leases);
 
   bool HoldsAny(uint32_t queue, std::string_view worker_id) const;
   uint64_t LeasedIn(uint32_t lane) const {

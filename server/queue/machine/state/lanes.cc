@@ -112,7 +112,7 @@ void Lanes::RemoveTurn(uint32_t number, const LaneRow& lane, LaneTurn turn) {
 
 void Lanes::ReshareSiblings(CachedQueue* queue, const LaneRow& lane) {
   std::string bytes;
-  for (const uint32_t other : lane_index_.Siblings(lane)) {
+  for (const uint32_t other : lane_index_.Siblings(lane, lease_index_.active().BusyIn(lane.lanes).active)) {
     if (!lease_index_.active().Has(other)) continue;
     LaneRow sibling = rules_.ReadLane(other, &bytes);
     RemoveTurn(other, sibling, sibling.turn);

@@ -46,8 +46,10 @@ class Lanes {
   // The same when the lane gains a lease (1), loses one (-1), or neither.
   template <typename Edit>
   void ChangeLeases(CachedQueue* queue, uint32_t number, int leases, const Edit& edit) {
-    if (number != 0) lease_index_.CountIn(number, leases);
-    Rewrite(queue, number, leases == 0 ? Shares::kSame : Shares::kChanged, edit);
+    Rewrite(queue, number, leases == 0 ? Shares::kSame : Shares::kChanged, [&](LaneRow* lane) {
+      if (leases != 0) lease_index_.CountIn(number, *lane, leases);
+      edit(lane);
+    });
   }
   // Sorts the lane anew, by its group's present share.
   void Reshare(CachedQueue* queue, uint32_t number) {

@@ -43,7 +43,8 @@ void LeaseBook::Load() {
     lease_index_.Add(name.queue, row);
     if (!row.request_id.empty()) Report(row.worker_id, row.request_id, 1);
     if (row.lane == 0) continue;
-    lease_index_.CountIn(row.lane, 1);
+    ledger_.uncounted().Get(NumberKey(RowKind::kLane, row.lane, &key_), &value_);
+    lease_index_.CountIn(row.lane, DecodeLane(value_), 1);
     lanes.emplace(name.queue, row.lane);
   }
   for (const auto& [queue, lane] : lanes) lanes_.Load(queue, lane);
