@@ -115,6 +115,8 @@ class TaskPicker::Contest {
         std::ranges::reverse(field->idle);
         field->has_more_idle = field->idle.size() == lanes_max;
         field->lanes_seen += field->idle.size();
+        field->entrants.reserve(field->entrants.size() + field->idle.size());
+        groups_.reserve(groups_.size() + field->idle.size());
       }
       if (field->idle.empty()) return;
       const Turn next = field->idle.back();
@@ -202,7 +204,7 @@ class TaskPicker::Contest {
       entrant->streak = 0;
       entrant->contender.turn = next_turn_++;
     }
-    if (missing() > 0) Return(entrant, field);
+    if (missing() > 0 && group.places > 0) Return(entrant, field);
     return true;
   }
 
