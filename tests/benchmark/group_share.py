@@ -2,7 +2,7 @@
 """Measures how long one group's quick tasks take beside another group's backlog of slow ones, with each client.
 
 The worker has 8 slots, and otherwise its defaults. Slow tasks sleep for 2 s, and quick ones for 10 ms. The target is
-4 s for 300 quick tasks, and the exit code is 1 if a row misses it. `fila` stands for the C++ library too. The orders:
+4 s for 300 quick tasks, and the exit code is 1 if a row misses it. The orders:
 
   slow-first    the quick tasks come just after the slow ones have taken every slot
   together      both are there when the worker starts
@@ -31,7 +31,7 @@ from workloads.nodes import DefaultCluster  # noqa: E402
 SLOTS, QUICK_TASKS, SLOW_TASKS, TARGET_SECONDS = 8, 300, 1000, 4.0
 BATCH_TASKS = 1000
 PAYLOADS = {"slow": "sleep 2", "quick": "sleep 0.01"}
-CLIENTS = "python", "asyncio", "typescript", "go", "fila"
+CLIENTS = "python", "asyncio", "typescript", "go", "cpp", "fila"
 ORDERS = "slow-first", "together", "quick-first", "steady"
 _numbers = itertools.count()
 

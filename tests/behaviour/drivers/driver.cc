@@ -156,7 +156,7 @@ struct Attempt {
       return snooze;
     }
     if (verb == "result") return Verdict::Done(std::string(number, 'x'));
-    if (verb == "sleep") WorkFor(std::chrono::seconds(number), given.stop_token());
+    if (verb == "sleep") WorkFor(absl::ToChronoMilliseconds(absl::Seconds(std::stod(words[1]))), given.stop_token());
     if (verb == "hang" && task.attempt() <= number) return Hang();
     v1::EnqueueRequest next;
     if (verb == "then") {
