@@ -12,6 +12,7 @@ from fila import errors
 from fila._net import _node_ranking
 from fila._work import _policy, _settlement
 from fila._work._group_speeds import GroupSpeeds
+from fila._work._slow_group import SlowGroup
 from fila.rpc import error_details_pb2, status_pb2
 from fila.v1 import cluster_pb2, queue_pb2
 
@@ -53,6 +54,13 @@ class Policy(unittest.TestCase):
                     {"+": groups.began, "?": groups.held_back, "!": groups.kept_waiting}[kind](group)
             self.assertEqual(groups.allows_prefetch(), prefetch == "yes", events)
             self.assertEqual(groups.allows_start("a"), start == "yes", events)
+
+    def test_of_the_group_that_makes_dequeues_wait(self) -> None:
+        for later, group, *events in rows("slow_group_spans"):
+            slow_group = SlowGroup()
+            for at, event in enumerate(events, 1):
+                slow_group.ended(event[0], int(event[2:]) / 1000, at / 1000)
+            self.assertEqual(slow_group.at((len(events) + int(later)) / 1000) or "-", group, events)
 
     def test_of_settlement(self):
         for code, reason, *steps in rows("refusals"):

@@ -7,6 +7,7 @@ import os
 import sys
 import time
 import unittest
+from typing import Any
 from unittest import mock
 
 sys.path.append(f"{sys.path[0]}/../../../tests")
@@ -17,11 +18,12 @@ from harness.cluster import Cluster
 import fila.aio
 from fila._celery import leases, link, tickets
 from fila._celery.window import Window
+from fila._work import _settler
 from fila._work._group_speeds import SLOW_SECONDS
 from fila._work._handlers import Starts
 from fila._work._policy import URGENT_SECONDS
 from fila._work._prefetch_buffer import FIRST_QUIET_TASKS, PrefetchBuffer
-from fila.v1 import admin_pb2
+from fila.v1 import admin_pb2, queue_pb2
 
 
 class Rule(unittest.TestCase):
@@ -104,6 +106,59 @@ class NewGroup(unittest.TestCase):
         self.assertFalse(self.reserve.groups.allows_prefetch())
 
 
+class QuickAcks(unittest.IsolatedAsyncioTestCase):
+    """What a dequeue waits for while "big" is the slow group. The node answers only when a test says so."""
+
+    async def asyncSetUp(self) -> None:
+        self.enterContext(mock.patch.multiple(_settler, ACKS_APART=3600, ACK_WAIT_SECONDS=3600))
+        self.enterContext(mock.patch.object(_settler.Settler, "call", self.call))
+        self.answers: list[asyncio.Event] = []
+        self.settler = _settler.Settler(lambda _: asyncio.Future(), mock.Mock(), "mail", (), can_wait=lambda: True)
+
+    async def call(self, request: Any) -> queue_pb2.AckResponse:
+        self.answers.append(asyncio.Event())
+        await self.answers[-1].wait()
+        return queue_pb2.AckResponse(results=[{"status": queue_pb2.ACK_STATUS_OK}] * len(request.leases))
+
+    async def start(self, work: Any) -> asyncio.Task[None]:
+        job = asyncio.create_task(work)
+        self.addCleanup(job.cancel)
+        for _ in range(10):
+            await asyncio.sleep(0)
+        return job
+
+    async def end(self, group: str, is_quick: bool = True, request: Any = queue_pb2.AckRequest(leases=[{}])) -> None:
+        await self.start(self.settler.settle(mock.Mock(group=group), request, is_quick))
+
+    async def test_are_only_plain_acks_of_other_groups(self) -> None:
+        await self.end("big")
+        await self.end("ana", is_quick=False)
+        await self.end("ana", request=queue_pb2.CompleteAndEnqueueRequest())
+        await self.end("ana", request=queue_pb2.NackRequest(leases=[{}]))
+        self.assertTrue((await self.start(self.settler.await_quick_acks("big"))).done())
+
+    async def test_are_not_those_of_tasks_that_end_later(self) -> None:
+        await self.end("ana")
+        wait = await self.start(self.settler.await_quick_acks("big"))
+        await self.end("ana")
+        self.assertFalse(wait.done())
+        self.answers[0].set()
+        await asyncio.wait_for(wait, PATIENCE_SECONDS)
+
+    async def test_do_not_wait_for_a_batch(self) -> None:
+        await self.end("ana")
+        self.answers[0].set()
+        await self.end("ana")
+        self.assertEqual(len(self.answers), 1)
+        await self.start(self.settler.await_quick_acks("big"))
+        self.assertEqual(len(self.answers), 2)
+
+    async def test_hold_up_a_dequeue_only_for_a_moment(self) -> None:
+        await self.end("ana")
+        with mock.patch.object(_settler, "ACK_WAIT_SECONDS", 0.01):
+            await asyncio.wait_for(self.settler.await_quick_acks("big"), PATIENCE_SECONDS)
+
+
 class Workers(unittest.IsolatedAsyncioTestCase):
     async def test_return_their_reserve_for_a_task_with_a_key_and_keep_the_order(self) -> None:
         cluster = self.enterContext(Cluster(ids=(1,)))
@@ -145,6 +200,33 @@ class Workers(unittest.IsolatedAsyncioTestCase):
             client.stop()
             await run
         self.assertEqual(begun, [("block", 1), ("last", 1), ("new", 1)])
+
+    async def test_leave_a_slow_group_half_of_the_slots_although_their_acks_lag(self) -> None:
+        cluster = self.enterContext(Cluster(ids=(1,)))
+        cluster.client.enqueue_many("mail", [fila.NewTask("slow", group="big")] * 20)
+        begun, enough, call = [], asyncio.Event(), _settler.Settler.call
+
+        async def lagging(settler: _settler.Settler, request: Any) -> Any:
+            await asyncio.sleep(0.05)
+            return await call(settler, request)
+
+        @fila.worker("mail", concurrency=4, prefetch=0)
+        async def handle(task: fila.Task) -> None:
+            begun.append(task.text)
+            if len(begun) == 4:
+                await client.enqueue_many("mail", [fila.NewTask("quick", group="ana")] * 100)
+            if begun.count("quick") == 12 or begun.count("slow") == 8:
+                enough.set()
+            if task.text == "slow":
+                await (asyncio.sleep(2) if len(begun) <= 4 else enough.wait())
+
+        with mock.patch.object(_settler.Settler, "call", lagging), mock.patch.object(_settler, "ACK_WAIT_SECONDS", 60):
+            async with fila.aio.Client(cluster.servers) as client:
+                run = asyncio.create_task(client.run(handle, signals=False, stuck=None))
+                await asyncio.wait_for(enough.wait(), 2 * PATIENCE_SECONDS)
+                client.stop()
+                await run
+        self.assertLessEqual(begun.count("slow"), 4 + 2, begun)
 
     async def test_take_no_more_tasks_while_their_results_pile_up(self) -> None:
         cluster = self.enterContext(Cluster(ids=(1,)))

@@ -81,10 +81,11 @@ export class Keeper {
     this.tell({kind: "closed"});
   }
 
-  private async take({count, prefetch, answered}: Take): Promise<void> {
+  private async take({count, prefetch, answered, slowGroup}: Take): Promise<void> {
     const signal = this.stopping.signal;
     let batch = this.hold([], now());
     this.settler.add(this.outcomes.splice(0));
+    if (slowGroup !== undefined) await this.settler.afterQuickAcks(slowGroup);
     await this.settler.room();
     if (!signal.aborted) {
       const request = {...this.identity, max_tasks: count, prefetch: prefetch || undefined, request_id: newId()};

@@ -77,14 +77,17 @@ export interface Nack {
   stack_trace?: string;
 }
 
-/** How an attempt has ended. With `drop`, the cluster has ended it. A `done` can still follow that. */
+/** How an attempt has ended. With `drop`, the cluster has ended it. A `done` can still follow that. Only a quick task has a `quickGroup`. */
 export type Outcome = {token: string; progress?: Report} & (
-  {kind: "done"; id: string; result: Record<string, string>; next: object[]} |
+  {kind: "done"; id: string; result: Record<string, string>; next: object[]; quickGroup?: string} |
   {kind: "failed"; nack: Nack; unbegun: string[]} |
   {kind: "unbegun" | "drop"});
 
-/** With `answered`, the worker's thread waits until that cell is set. So the dequeue does not wait for tasks. */
-export type Take = {kind: "take"; count: number; prefetch: number; answered?: Int32Array};
+/**
+ * With `answered`, the worker's thread waits until that cell is set. So the dequeue does not wait for tasks.
+ * With `slowGroup`, it follows the acks of the other groups' quick tasks.
+ */
+export type Take = {kind: "take"; count: number; prefetch: number; answered?: Int32Array; slowGroup?: string};
 
 export type ToKeeper =
   Take |

@@ -12,6 +12,7 @@ import {after, cancel} from "./timers.js";
 export const CALL_LEASES = 1000;
 const ACK_CALLS = 2;  // at the same time; more would only be smaller
 const ACK_CHARACTERS = 512 << 10;
+const ACK_WAIT = 100;  // the longest that a dequeue waits for the acks of quick tasks
 const OTHER_CALLS = 16;  // each takes a connection
 const UNSETTLED_MOST = 5000;
 const CALL_TIMEOUT = 5000;
@@ -49,6 +50,7 @@ export class Settler {
   private returns = 0;  // of groups or unbegun tasks, which later tasks must not overtake
   private waiters: (() => void)[] = [];
   private readonly unconfirmed = new Map<Settled, "done" | "failed">();  // verdicts that are not answered yet
+  private readonly quickAcks = new Map<Settled, string>();  // those that are acks of quick tasks, with their groups
   private readonly givenUp = new AbortController();
 
   constructor(private readonly calls: Calls, private readonly queue: string, private readonly leases: Map<string, Lease>,
@@ -87,6 +89,18 @@ export class Settler {
     while (!this.stopping.aborted && this.isLate) await this.change();
   }
 
+  /** Until the node knows of the other groups' quick tasks that are done by now (slow_group.ts). */
+  async afterQuickAcks(slowGroup: string): Promise<void> {
+    let awaited = [...this.quickAcks].flatMap(([lease, group]) => group === slowGroup ? [] : [lease]);
+    if (!awaited.length) return;
+    const timer = after(ACK_WAIT, () => {
+      awaited = [];
+      this.changed();
+    });
+    while (!this.stopping.aborted && awaited.some((lease) => this.quickAcks.has(lease))) await this.change();
+    cancel(timer);
+  }
+
   /**
    * Until all is settled, but no longer than `patience`. A verdict can outlast its lease, which a restarted cluster keeps for a
    * while. Returns how many acks no node has confirmed.
@@ -111,8 +125,9 @@ export class Settler {
 
   private addSuccess(lease: Settled, outcome: Done): void {
     this.unconfirmed.set(lease, "done");
-    if (outcome.next.length) this.others.push(() => this.complete(lease, outcome));
-    else this.acks.push({lease, result: outcome.result});
+    if (outcome.next.length) return void this.others.push(() => this.complete(lease, outcome));
+    this.acks.push({lease, result: outcome.result});
+    if (outcome.quickGroup !== undefined) this.quickAcks.set(lease, outcome.quickGroup);
   }
 
   /** The group's other tasks go back after its snooze, or this worker would get them again. */
@@ -214,6 +229,7 @@ export class Settler {
     leases.forEach((lease, at) => {
       this.leases.delete(lease.token);
       this.unconfirmed.delete(lease);
+      this.quickAcks.delete(lease);
       if (!results[at] || ["ACK_STATUS_OK", "ACK_STATUS_ALREADY_DONE"].includes(results[at].status)) return;
       this.calls.logger.warn(`fila: the lease of task ${lease.id} had ended; unless it was cancelled, another worker may get it`);
     });

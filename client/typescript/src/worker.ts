@@ -8,6 +8,7 @@ import {closed} from "./cluster.js";
 import type {ResumableHandler} from "./delivery.js";
 import {Format, millisecondsIn} from "./encoding.js";
 import {FilaError, shareAmongCopies} from "./errors.js";
+import {SLOW} from "./group_speeds.js";
 import {around, aroundEnqueue, Hook} from "./hooks.js";
 import {startKeeper} from "./keeper_link.js";
 import {Batch, Connection, Outcome, sharedCells, sharedNow, STOPPED, ToKeeper, ToWorker} from "./keeper_messages.js";
@@ -15,6 +16,7 @@ import {nextTick} from "./node_clock.js";
 import {checked, countFrom, FUNCTION, limitArguments, SIGNAL, timeFrom} from "./options.js";
 import {stopPatience, Wanted} from "./policy.js";
 import {Reserve, Waiting} from "./reserve.js";
+import {SlowGroup} from "./slow_group.js";
 import {after, cancel, clock, now, Timer} from "./timers.js";
 
 const SLICE = 5;  // after beginning handlers for so long, it lets timers, signals and messages in
@@ -81,6 +83,7 @@ export class Worker {
   private readonly stuck: number;
   private readonly surroundings: Surroundings;
   private readonly reserve: Reserve;
+  private readonly slowGroup = new SlowGroup();
   private readonly send: (message: ToKeeper) => void;
   private readonly running = new Map<string, Running>();  // by lease token; each holds a place
   private readonly timers: {reserve?: Timer; grace?: Timer} = {};
@@ -233,7 +236,8 @@ export class Worker {
     const wanted = this.hasBlocked ? {count: Number(isIdle), prefetch: 0} : this.reserve.wanted(this.running.size);
     if (!wanted.count) return;
     this.taking = {...wanted, isAwaited};
-    this.send({kind: "take", ...wanted, answered: isAwaited ? sharedCells(1) : undefined});
+    const slowGroup = wanted.prefetch ? undefined : this.slowGroup.at(now());
+    this.send({kind: "take", ...wanted, slowGroup, answered: isAwaited ? sharedCells(1) : undefined});
   }
 
   /** A handler that does not wait for anything is settled before the next begins, because that one may block. */
@@ -306,10 +310,12 @@ export class Worker {
   private finish(running: Running, outcome?: Outcome): void {
     cancel(running.timer);
     this.running.delete(running.token);
-    this.reserve.groups.ended(running.attempt.group, now() - running.began);
+    const group = running.attempt.group, ended = now(), time = ended - running.began;
+    this.reserve.groups.ended(group, time);
+    this.slowGroup.ended(group, time, ended);
     this.schedule();
     if (outcome) {
-      const group = running.attempt.group;
+      if (outcome.kind === "done" && time < SLOW) outcome.quickGroup = group;
       if (outcome.kind === "failed" && outcome.nack.whole_group && group) outcome.unbegun = this.reserve.remove((leased) => leased.group === group);
       this.settle(outcome);
     }

@@ -12,6 +12,7 @@ import {MessagePort} from "node:worker_threads";
 import {BatchError, Client, FilaError, NotDone, Reject, ResultLost, Retry, Snooze, TaskFailed} from "fila";
 import {Client as FetchClient} from "fila/fetch";
 
+import {Settler} from "./node_modules/fila/dist/node/settler.js";
 import {clock as libraryClock} from "./node_modules/fila/dist/node/timers.js";
 
 const quiet = {warn: () => undefined, error: () => undefined};
@@ -430,7 +431,7 @@ export async function aFailedTickShowsInItsQueueAndSchedule() {
 async function withStandIn(status, answer, use) {
   const server = createServer(async (request, response) => {
     const [code, body] = request.method === "GET"
-      ? [200, {cluster_id: "a", node_id: 1, leader_id: 1, members: [{node_id: 1}], ...status}] : answer(await json(request));
+      ? [200, {cluster_id: "a", node_id: 1, leader_id: 1, members: [{node_id: 1}], ...status}] : await answer(await json(request));
     response.writeHead(code).end(JSON.stringify(body));
   }).listen(0, "127.0.0.1").unref();
   await once(server, "listening");
@@ -443,6 +444,41 @@ const refusal = (code, reason, retry_delay) => ({code, message: "nothing was don
 export async function aWaitOutlastsANodeWithTooManyWaits() {
   const answer = ({wait}) => parseFloat(wait) ? [429, refusal(8, "OVERLOADED", "0.01s")] : [200, {end: "TASK_END_UNSPECIFIED"}];
   await withStandIn({}, answer, (own) => assert.rejects(own.wait("a", {timeout: 50}), NotDone));
+}
+
+export async function besideASlowGroupADequeueWaitsAMomentForQuickAcks() {
+  const groups = ["big", "big", "ana"], askedAt = [];
+  const answer = async ({leases}) => {
+    if (leases) {
+      if (leases.some((lease) => lease.task_id === "3")) await until(() => askedAt.length > 3);
+      return [200, {results: leases.map(() => ({status: "ACK_STATUS_OK"}))}];
+    }
+    const id = String(askedAt.push(performance.now())), group = groups.shift();
+    const task = {task_id: id, lease_token: id, group, payload_text: "1", headers: {}, attempt: 1, lease_duration: "3600s"};
+    return [200, {tasks: group ? [task] : []}];
+  };
+  await withStandIn({}, answer, async (own) => {
+    own.work((task) => task.group === "big" ? sleep(1000) : undefined, {prefetch: 0});
+    await until(() => askedAt.length > 3);
+  });
+  assert.ok(askedAt[3] - askedAt[2] >= 95, String(askedAt));
+}
+
+export async function aDequeueWaitsOnlyForEarlierPlainAcksOfOtherGroups() {
+  libraryClock.set = () => undefined;  // so no wait ends by itself
+  const answers = [], calls = {call: () => new Promise((resolve) => answers.push(() => resolve({results: []})))};
+  const settler = new Settler(calls, name, new Map(), new AbortController().signal);
+  const end = (quickGroup, next = []) => settler.add([{kind: "done", id: "a", token: "1", result: {result: ""}, next, quickGroup}]);
+  const hasEnded = (wait) => Promise.race([wait.then(() => true), sleep(20, false)]);
+  end("");
+  const wait = settler.afterQuickAcks("big");
+  end("");
+  assert.ok(!await hasEnded(wait));
+  answers[0]();
+  assert.ok(await hasEnded(wait));
+  end(undefined);
+  end("ana", [{}]);
+  assert.ok(await hasEnded(settler.afterQuickAcks("")));
 }
 
 export async function aRawCallHasTimeForItsWaitAndCloseAwaitsIt() {

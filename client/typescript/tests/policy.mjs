@@ -6,7 +6,7 @@ import {readFileSync} from "node:fs";
 import {createRequire} from "node:module";
 
 const [tables, built] = process.argv.slice(2);
-const [policy, {errorOf}, {compare}, {GroupSpeeds}] = ["policy", "errors", "ranking", "group_speeds"]
+const [policy, {errorOf}, {compare}, {GroupSpeeds}, {SlowGroup}] = ["policy", "errors", "ranking", "group_speeds", "slow_group"]
   .map((name) => createRequire(`${built}/`)(`./dist/node/${name}.js`));
 
 function rows(table, kind = String) {
@@ -36,6 +36,11 @@ for (const [slots, prefetch, start, ...events] of rows("group_speeds")) {
   const spelledOut = (event) => event[1] === "*" ? Array(Number(event.slice(2))).fill([`${event[0]}+`, `${event[0]}=1`]).flat() : event;
   for (const event of events.flatMap(spelledOut)) groups[methods[event[1]]](event[0], Number(event.slice(2)));
   assert.deepEqual([groups.allowsPrefetch(), groups.allowsStart("a")], [prefetch === "yes", start === "yes"], events.join(" "));
+}
+for (const [later, group, ...events] of rows("slow_group_spans")) {
+  const slowGroup = new SlowGroup();
+  events.forEach((event, at) => slowGroup.ended(event[0], Number(event.slice(2)), at + 1));
+  assert.equal(slowGroup.at(events.length + Number(later)) ?? "-", group, events.join(" "));
 }
 for (const [code, reason, ...steps] of rows("refusals")) {
   const details = reason === "-" ? [] : [{domain: "fila", reason}, reason === "QUEUE_FULL" ? {retry_delay: "1s"} : {}];

@@ -20,12 +20,14 @@ from fila._base import _arguments, _clock
 from fila._base._ids import new_id
 from fila._calls import _calls
 from fila._work import _checkpoints, _databases, _handler_hooks, _policy, _signals
+from fila._work._group_speeds import SLOW_SECONDS
 from fila._work._handlers import UNBEGUN, Attempt, Handlers, Starts, forget_traceback, keeps_place
 from fila._work._prefetch_buffer import PrefetchBuffer
 from fila._work._progress import Reporter
 from fila._work._settlement import (Settlement, after_failure, after_success, lease_of, lease_with_progress, returned,
                                     task_of)
 from fila._work._settler import CALL_LEASES, CALL_SECONDS, CarryOut, Settler, logged
+from fila._work._slow_group import SlowGroup
 from fila._work._stack_traces import stack_trace_of
 from fila._work._watchdog import STUCK_SECONDS, Watchdog, gil_timer
 from fila._work._worker_info import worker_id, worker_info
@@ -204,6 +206,7 @@ class _Shift:
         self._info = worker_info("fila-python")
         self._name = worker_id()
         self._prefetch_buffer = PrefetchBuffer(worker)
+        self._slow_group = SlowGroup()
         self._own_lease = None if isinstance(worker.lease, QueuesLease) else worker.lease
         self.lease = worker.lease  # its own, or that of the last delivery
         self._returning = 0  # calls that return tasks, which later tasks must not overtake
@@ -230,11 +233,14 @@ class _Shift:
         try:
             while not self._stopping:
                 wanted, prefetch = self._prefetch_buffer.wanted(self._busy_slots())
-                has_room = len(self._jobs) < UNSETTLED_MOST and self._settler.keeps_up
-                if wanted and has_room and not self._holding_groups and not self._returning:
-                    await self._take(wanted, prefetch)
-                else:
+                if not wanted or not self._may_take():
                     await self._change()
+                    continue
+                slow_group = None if prefetch else self._slow_group.at(_clock.now())
+                if slow_group is not None:  # slots that become free meanwhile are left to the next dequeue
+                    await self._settler.await_quick_acks(slow_group)
+                if self._may_take():
+                    await self._take(wanted, prefetch)
         finally:
             self.stop(math.inf)
             self._give_back(self._prefetch_buffer.clear())
@@ -292,6 +298,10 @@ class _Shift:
     def _acks_can_wait(self) -> bool:
         """Not if that could leave a slot idle. A queue with a limit may deliver nothing until it has them."""
         return bool(self._prefetch_buffer) and not self.handlers.epilogues
+
+    def _may_take(self) -> bool:
+        has_room = len(self._jobs) < UNSETTLED_MOST and self._settler.keeps_up
+        return has_room and not self._stopping and not self._holding_groups and not self._returning
 
     def _busy_slots(self) -> int:
         return len(self._running) + len(self.handlers.epilogues)
@@ -443,6 +453,7 @@ class _Shift:
         if value is UNBEGUN:
             self._give_back([task])
             return self._begin(_clock.now())
+        self._slow_group.ended(task.group, attempt.seconds, _clock.now())
         if keeps_place(task):
             self.handlers.epilogues.add(attempt)
         else:
@@ -455,7 +466,7 @@ class _Shift:
             if error is not None and not attempt.interrupted and not self._hurried:
                 await self._checkpoints.finish(task)
             if not attempt.interrupted or (error is None and _counts_late(task, value)):
-                await self._settler.settle(task, self._settlement(task, value, error))
+                await self._settler.settle(task, self._settlement(task, value, error), attempt.seconds < SLOW_SECONDS)
             if task._epilogue:
                 self._held.pop(task, None)
                 if keeps_place(task):  # so the wait for the node counts as work

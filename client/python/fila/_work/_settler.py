@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import random
 from collections import deque
-from typing import Any, Awaitable, Callable, Container, Deque, Dict, List, Optional, Set, Tuple, TypeVar
+from typing import Any, Awaitable, Callable, Container, Deque, Dict, Iterator, List, Optional, Set, Tuple, TypeVar
 
 from fila._base import _clock
 from fila._base._steps import Steps
@@ -22,6 +23,7 @@ REFUSED_SECONDS = 10.0  # until a task is tried again whose next tasks were refu
 QUIET_SECONDS = 60.0  # between warnings that a queue's tasks wait for their next tasks
 ACK_CALLS = 2  # at the same time; more calls would only be smaller
 ACKS_APART = 0.02  # seconds
+ACK_WAIT_SECONDS = 0.1  # the longest that a dequeue waits for the acks of quick tasks
 CALL_LEASES = 1000
 ACK_BYTES = 1 << 20
 # With the results of a full prefetch buffer, this stays below the 64 MiB that a cluster with low disks still takes.
@@ -30,6 +32,7 @@ UNSENT_BYTES_MOST = 8 << 20
 log = logging.getLogger("fila")
 S = TypeVar("S")
 CarryOut = Callable[[Steps[Any]], Awaitable[Any]]
+Answer = asyncio.Future[Optional[int]]  # the status of an ack; None if the call was refused
 
 
 class Settler:
@@ -45,6 +48,7 @@ class Settler:
         self._held = held
         self._quiet_until = _clock.now()
         self._acks = _Acks(queue, self.call, can_wait)
+        self._quick_acks: Dict[Task, Answer] = {}  # those of quick tasks, until they are answered
 
     @property
     def keeps_up(self) -> bool:
@@ -57,12 +61,23 @@ class Settler:
         now = _clock.now()
         return any(is_ack and task.leased_until <= now for task, is_ack in self.unconfirmed.items())
 
-    async def settle(self, task: Task, settlement: Settlement) -> None:
+    async def await_quick_acks(self, slow_group: str) -> None:
+        """Until the node knows of the other groups' quick tasks that are done by now (_slow_group.py)."""
+        answers = [answer for task, answer in self._quick_acks.items() if task.group != slow_group]
+        if answers:
+            with self._acks.hurried():
+                await asyncio.wait(answers, timeout=ACK_WAIT_SECONDS)
+
+    async def settle(self, task: Task, settlement: Settlement, is_quick: bool = False) -> None:
         self.unconfirmed[task] = not isinstance(settlement, queue_pb2.NackRequest)
         if isinstance(settlement, queue_pb2.NackRequest):
             status = await self._return(task, settlement)
         elif isinstance(settlement, queue_pb2.AckRequest):
-            status = await self._acks.add(settlement.leases[0])
+            answer = self._acks.add(settlement.leases[0])
+            if is_quick:
+                self._quick_acks[task] = answer
+            status = await answer
+            self._quick_acks.pop(task, None)
         else:
             status = await self._complete(task, settlement)
         del self.unconfirmed[task]
@@ -157,32 +172,44 @@ class _Acks:
 
     def __init__(self, queue: str, settle: Callable[[Any], Awaitable[Any]], can_wait: Callable[[], bool]) -> None:
         self.unsent_bytes = 0  # of results
-        self._can_wait = can_wait
+        self._is_hurried = False
+        self._can_wait: Callable[[], bool] = lambda: not self._is_hurried and can_wait()
         self._queue = queue
         self._settle = settle
-        self._waiting: Deque[Tuple[queue_pb2.LeaseRef, "asyncio.Future[Optional[int]]"]] = deque()
+        self._waiting: Deque[Tuple[queue_pb2.LeaseRef, Answer]] = deque()
         self._calls: Set["asyncio.Task[None]"] = set()
 
-    async def add(self, lease: queue_pb2.LeaseRef) -> Optional[int]:
-        """The status; None if the call was refused."""
-        answer: "asyncio.Future[Optional[int]]" = asyncio.get_running_loop().create_future()
+    def add(self, lease: queue_pb2.LeaseRef) -> Answer:
+        answer: Answer = asyncio.get_running_loop().create_future()
         self._waiting.append((lease, answer))
         self.unsent_bytes += len(lease.result)
-        if len(self._calls) < self._calls_wanted():
-            call = asyncio.ensure_future(self._send())
-            self._calls.add(call)
-        return await answer
+        self._start_call()
+        return answer
+
+    @contextlib.contextmanager
+    def hurried(self) -> Iterator[None]:
+        """Meanwhile, no ack waits for others."""
+        self._is_hurried = True
+        self._start_call()
+        try:
+            yield
+        finally:
+            self._is_hurried = False
 
     def cancel(self) -> None:
         for call in self._calls:
             call.cancel()
+
+    def _start_call(self) -> None:
+        if self._waiting and len(self._calls) < self._calls_wanted():
+            self._calls.add(asyncio.ensure_future(self._send()))
 
     def _calls_wanted(self) -> int:
         return 1 if self._can_wait() else ACK_CALLS
 
     async def _send(self) -> None:
         while self._waiting and len(self._calls) <= self._calls_wanted():
-            batch: List[Tuple[queue_pb2.LeaseRef, "asyncio.Future[Optional[int]]"]] = []
+            batch: List[Tuple[queue_pb2.LeaseRef, Answer]] = []
             size, began = 0, _clock.now()
             while self._waiting and len(batch) < CALL_LEASES and size < ACK_BYTES:
                 batch.append(self._waiting.popleft())

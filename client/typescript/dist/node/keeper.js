@@ -79,10 +79,12 @@ class Keeper {
         clearInterval(this.timer);
         this.tell({ kind: "closed" });
     }
-    async take({ count, prefetch, answered }) {
+    async take({ count, prefetch, answered, slowGroup }) {
         const signal = this.stopping.signal;
         let batch = this.hold([], (0, timers_js_1.now)());
         this.settler.add(this.outcomes.splice(0));
+        if (slowGroup !== undefined)
+            await this.settler.afterQuickAcks(slowGroup);
         await this.settler.room();
         if (!signal.aborted) {
             const request = { ...this.identity, max_tasks: count, prefetch: prefetch || undefined, request_id: (0, ids_js_1.newId)() };

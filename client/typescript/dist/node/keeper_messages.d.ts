@@ -65,7 +65,7 @@ export interface Nack {
     whole_group?: boolean;
     stack_trace?: string;
 }
-/** How an attempt has ended. With `drop`, the cluster has ended it. A `done` can still follow that. */
+/** How an attempt has ended. With `drop`, the cluster has ended it. A `done` can still follow that. Only a quick task has a `quickGroup`. */
 export declare type Outcome = {
     token: string;
     progress?: Report;
@@ -74,6 +74,7 @@ export declare type Outcome = {
     id: string;
     result: Record<string, string>;
     next: object[];
+    quickGroup?: string;
 } | {
     kind: "failed";
     nack: Nack;
@@ -81,12 +82,16 @@ export declare type Outcome = {
 } | {
     kind: "unbegun" | "drop";
 });
-/** With `answered`, the worker's thread waits until that cell is set. So the dequeue does not wait for tasks. */
+/**
+ * With `answered`, the worker's thread waits until that cell is set. So the dequeue does not wait for tasks.
+ * With `slowGroup`, it follows the acks of the other groups' quick tasks.
+ */
 export declare type Take = {
     kind: "take";
     count: number;
     prefetch: number;
     answered?: Int32Array;
+    slowGroup?: string;
 };
 export declare type ToKeeper = Take | {
     kind: "settle";

@@ -25,6 +25,7 @@ export declare class Settler {
     private returns;
     private waiters;
     private readonly unconfirmed;
+    private readonly quickAcks;
     private readonly givenUp;
     constructor(calls: Calls, queue: string, leases: Map<string, Lease>, stopping: AbortSignal);
     add(outcomes: Outcome[]): void;
@@ -33,6 +34,8 @@ export declare class Settler {
     /** An ack is on its way although its lease may be over. It counts only if no dequeue overtakes it. */
     get isLate(): boolean;
     afterLateAcks(): Promise<void>;
+    /** Until the node knows of the other groups' quick tasks that are done by now (slow_group.ts). */
+    afterQuickAcks(slowGroup: string): Promise<void>;
     /**
      * Until all is settled, but no longer than `patience`. A verdict can outlast its lease, which a restarted cluster keeps for a
      * while. Returns how many acks no node has confirmed.

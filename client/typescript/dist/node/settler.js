@@ -10,6 +10,7 @@ const timers_js_1 = require("./timers.js");
 exports.CALL_LEASES = 1000;
 const ACK_CALLS = 2; // at the same time; more would only be smaller
 const ACK_CHARACTERS = 512 << 10;
+const ACK_WAIT = 100; // the longest that a dequeue waits for the acks of quick tasks
 const OTHER_CALLS = 16; // each takes a connection
 const UNSETTLED_MOST = 5000;
 const CALL_TIMEOUT = 5000;
@@ -31,6 +32,7 @@ class Settler {
         this.returns = 0; // of groups or unbegun tasks, which later tasks must not overtake
         this.waiters = [];
         this.unconfirmed = new Map(); // verdicts that are not answered yet
+        this.quickAcks = new Map(); // those that are acks of quick tasks, with their groups
         this.givenUp = new AbortController();
         stopping.addEventListener("abort", () => this.changed());
         (0, node_events_1.setMaxListeners)(2 * (ACK_CALLS + OTHER_CALLS), this.givenUp.signal);
@@ -73,6 +75,19 @@ class Settler {
         while (!this.stopping.aborted && this.isLate)
             await this.change();
     }
+    /** Until the node knows of the other groups' quick tasks that are done by now (slow_group.ts). */
+    async afterQuickAcks(slowGroup) {
+        let awaited = [...this.quickAcks].flatMap(([lease, group]) => group === slowGroup ? [] : [lease]);
+        if (!awaited.length)
+            return;
+        const timer = (0, timers_js_1.after)(ACK_WAIT, () => {
+            awaited = [];
+            this.changed();
+        });
+        while (!this.stopping.aborted && awaited.some((lease) => this.quickAcks.has(lease)))
+            await this.change();
+        (0, timers_js_1.cancel)(timer);
+    }
     /**
      * Until all is settled, but no longer than `patience`. A verdict can outlast its lease, which a restarted cluster keeps for a
      * while. Returns how many acks no node has confirmed.
@@ -98,9 +113,10 @@ class Settler {
     addSuccess(lease, outcome) {
         this.unconfirmed.set(lease, "done");
         if (outcome.next.length)
-            this.others.push(() => this.complete(lease, outcome));
-        else
-            this.acks.push({ lease, result: outcome.result });
+            return void this.others.push(() => this.complete(lease, outcome));
+        this.acks.push({ lease, result: outcome.result });
+        if (outcome.quickGroup !== undefined)
+            this.quickAcks.set(lease, outcome.quickGroup);
     }
     /** The group's other tasks go back after its snooze, or this worker would get them again. */
     addFailure(lease, { nack, progress, unbegun }) {
@@ -207,6 +223,7 @@ class Settler {
         leases.forEach((lease, at) => {
             this.leases.delete(lease.token);
             this.unconfirmed.delete(lease);
+            this.quickAcks.delete(lease);
             if (!results[at] || ["ACK_STATUS_OK", "ACK_STATUS_ALREADY_DONE"].includes(results[at].status))
                 return;
             this.calls.logger.warn(`fila: the lease of task ${lease.id} had ended; unless it was cancelled, another worker may get it`);

@@ -32,6 +32,7 @@ export declare class Worker {
     private readonly stuck;
     private readonly surroundings;
     private readonly reserve;
+    private readonly slowGroup;
     private readonly send;
     private readonly running;
     private readonly timers;

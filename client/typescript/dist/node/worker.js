@@ -7,6 +7,7 @@ const attempt_js_1 = require("./attempt.js");
 const cluster_js_1 = require("./cluster.js");
 const encoding_js_1 = require("./encoding.js");
 const errors_js_1 = require("./errors.js");
+const group_speeds_js_1 = require("./group_speeds.js");
 const hooks_js_1 = require("./hooks.js");
 const keeper_link_js_1 = require("./keeper_link.js");
 const keeper_messages_js_1 = require("./keeper_messages.js");
@@ -14,6 +15,7 @@ const node_clock_js_1 = require("./node_clock.js");
 const options_js_1 = require("./options.js");
 const policy_js_1 = require("./policy.js");
 const reserve_js_1 = require("./reserve.js");
+const slow_group_js_1 = require("./slow_group.js");
 const timers_js_1 = require("./timers.js");
 const SLICE = 5; // after beginning handlers for so long, it lets timers, signals and messages in
 const BLOCKING = 100; // a handler that takes so long to its first await blocks the event loop
@@ -38,6 +40,7 @@ class Worker {
         this.client = client;
         this.handler = handler;
         this.options = options;
+        this.slowGroup = new slow_group_js_1.SlowGroup();
         this.running = new Map(); // by lease token; each holds a place
         this.timers = {};
         this.context = new node_async_hooks_1.AsyncResource("FilaWorker"); // of the call of work()
@@ -202,7 +205,8 @@ class Worker {
         if (!wanted.count)
             return;
         this.taking = { ...wanted, isAwaited };
-        this.send({ kind: "take", ...wanted, answered: isAwaited ? (0, keeper_messages_js_1.sharedCells)(1) : undefined });
+        const slowGroup = wanted.prefetch ? undefined : this.slowGroup.at((0, timers_js_1.now)());
+        this.send({ kind: "take", ...wanted, slowGroup, answered: isAwaited ? (0, keeper_messages_js_1.sharedCells)(1) : undefined });
     }
     /** A handler that does not wait for anything is settled before the next begins, because that one may block. */
     async beginSome() {
@@ -269,10 +273,13 @@ class Worker {
     finish(running, outcome) {
         (0, timers_js_1.cancel)(running.timer);
         this.running.delete(running.token);
-        this.reserve.groups.ended(running.attempt.group, (0, timers_js_1.now)() - running.began);
+        const group = running.attempt.group, ended = (0, timers_js_1.now)(), time = ended - running.began;
+        this.reserve.groups.ended(group, time);
+        this.slowGroup.ended(group, time, ended);
         this.schedule();
         if (outcome) {
-            const group = running.attempt.group;
+            if (outcome.kind === "done" && time < group_speeds_js_1.SLOW)
+                outcome.quickGroup = group;
             if (outcome.kind === "failed" && outcome.nack.whole_group && group)
                 outcome.unbegun = this.reserve.remove((leased) => leased.group === group);
             this.settle(outcome);

@@ -6,6 +6,7 @@ import { after, cancel } from "./timers.js";
 export const CALL_LEASES = 1000;
 const ACK_CALLS = 2;
 const ACK_CHARACTERS = 512 << 10;
+const ACK_WAIT = 100;
 const OTHER_CALLS = 16;
 const UNSETTLED_MOST = 5000;
 const CALL_TIMEOUT = 5000;
@@ -26,6 +27,7 @@ export class Settler {
         this.returns = 0;
         this.waiters = [];
         this.unconfirmed = new Map();
+        this.quickAcks = new Map();
         this.givenUp = new AbortController();
         stopping.addEventListener("abort", () => this.changed());
         setMaxListeners(2 * (ACK_CALLS + OTHER_CALLS), this.givenUp.signal);
@@ -66,6 +68,18 @@ export class Settler {
         while (!this.stopping.aborted && this.isLate)
             await this.change();
     }
+    async afterQuickAcks(slowGroup) {
+        let awaited = [...this.quickAcks].flatMap(([lease, group]) => group === slowGroup ? [] : [lease]);
+        if (!awaited.length)
+            return;
+        const timer = after(ACK_WAIT, () => {
+            awaited = [];
+            this.changed();
+        });
+        while (!this.stopping.aborted && awaited.some((lease) => this.quickAcks.has(lease)))
+            await this.change();
+        cancel(timer);
+    }
     async finish(patience) {
         const giveUp = () => {
             this.calls.logger.warn(`fila: no node has answered, so tasks of queue ${this.queue} may stay leased`);
@@ -87,9 +101,10 @@ export class Settler {
     addSuccess(lease, outcome) {
         this.unconfirmed.set(lease, "done");
         if (outcome.next.length)
-            this.others.push(() => this.complete(lease, outcome));
-        else
-            this.acks.push({ lease, result: outcome.result });
+            return void this.others.push(() => this.complete(lease, outcome));
+        this.acks.push({ lease, result: outcome.result });
+        if (outcome.quickGroup !== undefined)
+            this.quickAcks.set(lease, outcome.quickGroup);
     }
     addFailure(lease, { nack, progress, unbegun }) {
         if (lease)
@@ -193,6 +208,7 @@ export class Settler {
         leases.forEach((lease, at) => {
             this.leases.delete(lease.token);
             this.unconfirmed.delete(lease);
+            this.quickAcks.delete(lease);
             if (!results[at] || ["ACK_STATUS_OK", "ACK_STATUS_ALREADY_DONE"].includes(results[at].status))
                 return;
             this.calls.logger.warn(`fila: the lease of task ${lease.id} had ended; unless it was cancelled, another worker may get it`);

@@ -3,6 +3,7 @@ import { Attempt } from "./attempt.js";
 import { closed } from "./cluster.js";
 import { millisecondsIn } from "./encoding.js";
 import { FilaError, shareAmongCopies } from "./errors.js";
+import { SLOW } from "./group_speeds.js";
 import { around, aroundEnqueue } from "./hooks.js";
 import { startKeeper } from "./keeper_link.js";
 import { sharedCells, sharedNow, STOPPED } from "./keeper_messages.js";
@@ -10,6 +11,7 @@ import { nextTick } from "./node_clock.js";
 import { checked, countFrom, FUNCTION, limitArguments, SIGNAL, timeFrom } from "./options.js";
 import { stopPatience } from "./policy.js";
 import { Reserve } from "./reserve.js";
+import { SlowGroup } from "./slow_group.js";
 import { after, cancel, clock, now } from "./timers.js";
 const SLICE = 5;
 const BLOCKING = 100;
@@ -31,6 +33,7 @@ export class Worker {
         this.client = client;
         this.handler = handler;
         this.options = options;
+        this.slowGroup = new SlowGroup();
         this.running = new Map();
         this.timers = {};
         this.context = new AsyncResource("FilaWorker");
@@ -185,7 +188,8 @@ export class Worker {
         if (!wanted.count)
             return;
         this.taking = { ...wanted, isAwaited };
-        this.send({ kind: "take", ...wanted, answered: isAwaited ? sharedCells(1) : undefined });
+        const slowGroup = wanted.prefetch ? undefined : this.slowGroup.at(now());
+        this.send({ kind: "take", ...wanted, slowGroup, answered: isAwaited ? sharedCells(1) : undefined });
     }
     async beginSome() {
         const until = Math.min(now() + SLICE, this.reserve.deadline);
@@ -248,10 +252,13 @@ export class Worker {
     finish(running, outcome) {
         cancel(running.timer);
         this.running.delete(running.token);
-        this.reserve.groups.ended(running.attempt.group, now() - running.began);
+        const group = running.attempt.group, ended = now(), time = ended - running.began;
+        this.reserve.groups.ended(group, time);
+        this.slowGroup.ended(group, time, ended);
         this.schedule();
         if (outcome) {
-            const group = running.attempt.group;
+            if (outcome.kind === "done" && time < SLOW)
+                outcome.quickGroup = group;
             if (outcome.kind === "failed" && outcome.nack.whole_group && group)
                 outcome.unbegun = this.reserve.remove((leased) => leased.group === group);
             this.settle(outcome);
