@@ -226,6 +226,8 @@ CancelCall Client::DequeueUnlessHeld(v1::DequeueRequest request, Callback<v1::De
   return parts_->dequeues.Run(std::move(request), std::move(done), std::move(held));
 }
 
+AckPipeline& AcksOf(ClientParts& parts) { return parts.acks; }
+
 void Client::AckAsync(std::string_view queue, v1::LeaseRef lease, AckCallback done) {
   done = Guarded<v1::AckStatus>(std::move(done));
   if (const absl::Status usable = status(); !usable.ok()) return std::move(done)(usable);

@@ -37,7 +37,7 @@ func newAcker(ctx context.Context, api filapb.QueueServiceClient, queue string) 
 	return a
 }
 
-// close ends the acker. There must be no unfinished call of ack.
+// close ends the acker. There must be no unfinished call of ack or hurryUntil.
 func (a *acker) close() { close(a.waiting) }
 
 // ack tries for settleTimeout. If another call is on its way, it first waits for that one.
@@ -52,12 +52,31 @@ func (a *acker) ack(lease *filapb.LeaseRef) (filapb.AckStatus, error) {
 	return outcome.status, outcome.err
 }
 
+// hurryUntil sends acks without waiting for the call that is on its way, until ctx ends or done is closed.
+func (a *acker) hurryUntil(ctx context.Context, done <-chan struct{}) {
+	for {
+		select {
+		case first := <-a.waiting:
+			go a.send(a.batch(first))
+		case <-done:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
 // batch returns the first ack and those that wait.
 func (a *acker) batch(first ack) []ack {
 	batch := []ack{first}
 	yieldWhileChanging(func() int {
-		for len(batch) < tasksOfCallMax && len(a.waiting) > 0 {
-			batch = append(batch, <-a.waiting)
+		for len(batch) < tasksOfCallMax {
+			select { // hurryUntil takes acks too
+			case next := <-a.waiting:
+				batch = append(batch, next)
+			default:
+				return len(batch)
+			}
 		}
 		return len(batch)
 	})

@@ -26,6 +26,7 @@ type outcome struct {
 	followUps []*filapb.EnqueueRequest
 	failure   *filapb.NackRequest // nil after a success
 	told      error               // why its context had ended by then; nil if it had not
+	took      time.Duration
 }
 
 // watchedContext notes whether a handler uses it in any way that shows its end. One that never does can't have returned
@@ -80,6 +81,9 @@ func (r *run) handle(leased *filapb.LeasedTask, term leaseTerm) {
 	if got.failure == nil {
 		defer r.holdDequeues(ctx)()
 	}
+	if r.quickAcks.ended(leased, got) {
+		defer r.quickAcks.answered(leased)
+	}
 	r.places.add(usage{running: -1})
 	r.unsettled <- struct{}{}
 	defer func() { <-r.unsettled }()
@@ -105,8 +109,9 @@ func (r *run) handle(leased *filapb.LeasedTask, term leaseTerm) {
 func (r *run) call(ctx context.Context, task attempt, ended chan<- outcome) {
 	var got outcome
 	var mayKnow atomic.Bool // that its attempt is over
-	returned := false
+	began, returned := time.Now(), false
 	defer func() {
+		got.took = time.Since(began)
 		if reason := recover(); reason != nil {
 			r.logger.Error("fila: a handler panicked", "task", task.TaskId, "panic", reason, "stack", string(debug.Stack()))
 			got.failure = nackFor(fmt.Errorf("panic: %v", reason))

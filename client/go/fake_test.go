@@ -254,7 +254,7 @@ func (n *node) lease(request *filapb.DequeueRequest) []*filapb.LeasedTask {
 		task.token, task.expires = n.tokens, time.Now().Add(lease)
 		leased = append(leased, &filapb.LeasedTask{Queue: task.queue, TaskId: task.new.TaskId, Payload: task.new.Payload,
 			Headers: task.new.Headers, Attempt: task.attempt, LeaseToken: task.token, EnqueueTime: timestamppb.Now(),
-			TimeLimit: task.new.TimeLimit, Traceparent: task.new.Traceparent, Tracestate: task.new.Tracestate, LeaseDuration: durationpb.New(lease)})
+			Group: task.new.Group, TimeLimit: task.new.TimeLimit, Traceparent: task.new.Traceparent, Tracestate: task.new.Tracestate, LeaseDuration: durationpb.New(lease)})
 	}
 	if len(leased) > 0 {
 		n.polls[request.RequestId] = leased

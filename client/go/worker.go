@@ -115,6 +115,7 @@ type run struct {
 	info        *filapb.WorkerInfo
 	logger      *slog.Logger
 	acker       *acker
+	quickAcks   quickAcks
 	places      *places
 	late        *places       // its tasks are done and not yet confirmed, although their leases have ended
 	unsettled   chan struct{} // one element per task whose handler has ended
@@ -156,7 +157,9 @@ func (r *run) takeTasks() error {
 		if now.held > 0 { // handlers that began together often end together
 			yieldWhileChanging(func() int { return r.places.get().held })
 		}
-		leased, term, err := r.dequeue(min(r.Concurrency-r.places.get().held, tasksOfCallMax))
+		free := r.Concurrency - r.places.get().held // not those that become free during the wait: their acks are unanswered
+		r.quickAcks.await(r.stop, r.acker)
+		leased, term, err := r.dequeue(min(free, tasksOfCallMax))
 		if err != nil && r.stop.Err() == nil {
 			return err
 		}

@@ -34,9 +34,15 @@ void AckPipeline::Ack(std::string_view queue, v1::LeaseRef lease, AckCallback do
   Pump(*lane->second, lock);
 }
 
-void AckPipeline::Pump(Lane& lane, std::unique_lock<std::mutex>& lock) {
+void AckPipeline::Hurry(std::string_view queue) {
+  std::unique_lock lock(mutex_);
+  const auto lane = lanes_.find(queue);
+  if (lane != lanes_.end()) Pump(*lane->second, lock, lane->second->waiting.size());
+}
+
+void AckPipeline::Pump(Lane& lane, std::unique_lock<std::mutex>& lock, size_t hurried) {
   ++lane.pumps;
-  while (!lane.waiting.empty() && lane.calls < kCallsMax) {
+  while (!lane.waiting.empty() && (lane.calls < kCallsMax || hurried > 0)) {
     ++lane.calls;
     const size_t count = std::min(lane.waiting.size(), kLeasesMax);
     v1::AckRequest request;
@@ -54,6 +60,7 @@ void AckPipeline::Pump(Lane& lane, std::unique_lock<std::mutex>& lock) {
       callbacks.push_back(std::move(lane.waiting.front().done));
       lane.waiting.pop_front();
     }
+    hurried -= std::min(hurried, callbacks.size());
     lock.unlock();
     UnaryCall<v1::AckRequest, v1::AckResponse>::Run(
         core_, {.timeout = absl::FromChrono(deadline - std::chrono::steady_clock::now())}, StartAck, std::move(request),

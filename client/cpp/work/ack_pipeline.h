@@ -16,6 +16,7 @@
 namespace fila::client {
 
 class Core;
+struct ClientParts;
 
 // Thread-safe. There are never more waiting acks than leases that the caller holds.
 class AckPipeline {
@@ -23,6 +24,8 @@ class AckPipeline {
   explicit AckPipeline(Core& core) : core_(core) {}
 
   void Ack(std::string_view queue, v1::LeaseRef lease, AckCallback done);
+  // Sends the acks that wait now, however many calls are in flight.
+  void Hurry(std::string_view queue);
 
  private:
   struct Item {
@@ -37,14 +40,18 @@ class AckPipeline {
     int pumps = 0;  // running Pumps; they unlock the mutex in between
   };
 
-  // Sends the acks waiting in `lane`, as far as the limit on calls allows. Then `lane` may be gone.
-  void Pump(Lane& lane, std::unique_lock<std::mutex>& lock);
+  // Sends the acks waiting in `lane`, as far as the limit on calls allows; the first `hurried` ones also beyond it.
+  // Then `lane` may be gone.
+  void Pump(Lane& lane, std::unique_lock<std::mutex>& lock, size_t hurried = 0);
   void OnAnswer(Lane& lane, std::vector<AckCallback> callbacks, absl::StatusOr<v1::AckResponse> response);
 
   Core& core_;
   std::mutex mutex_;
   std::map<std::string, std::unique_ptr<Lane>, std::less<>> lanes_;
 };
+
+// Defined in client.cc, as ClientParts is.
+AckPipeline& AcksOf(ClientParts& parts);
 
 }  // namespace fila::client
 

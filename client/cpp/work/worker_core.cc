@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cpp/base/process.h"
 #include "client/cpp/base/warning_log.h"
+#include "client/cpp/work/ack_pipeline.h"
 #include "client/cpp/work/outcome_text.h"
 #include "client/cpp/work/policy.h"
 #include "client/cpp/work/worker_info.h"
@@ -37,9 +38,23 @@ WorkerOptions WithLog(WorkerOptions options, const std::function<void(const std:
   return options;
 }
 
+SettledCallback OneAtATime(SettledCallback settled) {
+  if (settled == nullptr) return nullptr;
+  return [settled = std::move(settled), mutex = std::make_shared<std::mutex>()](
+             const v1::LeasedTask& task, const Verdict& verdict, const Settlement& settlement) {
+    const std::lock_guard one(*mutex);
+    settled(task, verdict, settlement);
+  };
+}
+
 // With these options, the worker would stay alive and never take a task.
 bool TakesNothing(const WorkerOptions& options) {
   return options.parallelism < 1 || options.dequeues < 1 || options.prefetch == -options.parallelism;
+}
+
+// An ack also counts after its lease, unless the task was leased again or cancelled. Only a node knows that.
+bool IsAcked(const Verdict& verdict, Interruption interruption) {
+  return verdict.kind == Verdict::Kind::kAck && interruption != Interruption::kTimedOut;
 }
 
 }  // namespace
@@ -48,7 +63,7 @@ WorkerCore::WorkerCore(Client& client, WorkerOptions options, bool stoppable, Se
     : client_(client, Client::Sharing{}),
       options_(WithName(WithLog(std::move(options), client.log_))),
       stoppable_(stoppable),
-      settled_(std::move(settled)),
+      settled_(OneAtATime(std::move(settled))),
       short_reserve_(std::make_unique<ShortReserve>(static_cast<uint64_t>(options_.parallelism))),
       idle_since_(steady_clock::now()),
       pending_(std::make_shared<PendingCalls>()),
@@ -204,8 +219,31 @@ std::optional<v1::DequeueRequest> WorkerCore::NextPoll() const {
   return request;
 }
 
+// NextPoll, unless it has to wait for acks (work/slow_group.h). Then OnSettled or the watchdog polls again.
+std::optional<v1::DequeueRequest> WorkerCore::AdmitPoll(Lock& lock) {
+  std::optional<v1::DequeueRequest> request = NextPoll();
+  if (!request || request->prefetch() > 0) {
+    slow_group_.Withdraw();
+    return request;
+  }
+  const bool waited = slow_group_.waits();
+  request->set_max_tasks(slow_group_.Admit(request->max_tasks(), steady_clock::now()));
+  if (request->max_tasks() > 0) return request;
+  if (!waited) {
+    watchdog_wake_.notify_all();
+    HurryAcks(lock);
+  }
+  return std::nullopt;
+}
+
+void WorkerCore::HurryAcks(Lock& lock) {
+  lock.unlock();
+  if (const absl::StatusOr<ClientParts*> parts = client_.parts(); parts.ok()) AcksOf(**parts).Hurry(options_.queue);
+  lock.lock();
+}
+
 void WorkerCore::Poll(Lock& lock) {
-  while (std::optional<v1::DequeueRequest> request = NextPoll()) {
+  while (std::optional<v1::DequeueRequest> request = AdmitPoll(lock)) {
     const uint32_t want = request->max_tasks();
     const uint32_t prefetch = request->prefetch();
     const uint64_t poll = ++last_poll_;
@@ -309,6 +347,7 @@ void WorkerCore::HandleTasks(HandlerThread& self) {
     lock.unlock();
     std::optional<HandlerThread::Outcome> outcome = self.Run(stop);
     if (!outcome) return;  // abandoned, so `this` may be gone
+    const TimePoint ended = steady_clock::now();
     // A handler without a token has done all its work, so the node decides whether that was in time.
     const Interruption interruption = stoppable_ ? leases_->End(self.task()) : Interruption::kNone;
     // Otherwise the line about the attempt's end has the reason.
@@ -322,6 +361,8 @@ void WorkerCore::HandleTasks(HandlerThread& self) {
       --taken_;
     }
     if (options_.tasks_max > 0 && handled_ >= options_.tasks_max) stopping_ = true;
+    slow_group_.Ended(self.task(), ended - began, ended,
+                      IsAcked(outcome->verdict, interruption) && outcome->verdict.follow_ups.empty());
     EndAttempt(self.Take(), std::move(outcome->verdict), interruption, lock);
     short_reserve_->Handled(steady_clock::now() - began);
   }
@@ -330,8 +371,7 @@ void WorkerCore::HandleTasks(HandlerThread& self) {
 void WorkerCore::EndAttempt(v1::LeasedTask task, Verdict verdict, Interruption interruption, Lock& lock) {
   if (verdict.kind != Verdict::Kind::kSnooze) verdict.whole_group = false;
   if (verdict.whole_group) ++group_snoozes_;
-  // An ack also counts after its lease, unless the task was leased again or cancelled. Only a node knows that.
-  const bool acks = verdict.kind == Verdict::Kind::kAck && interruption != Interruption::kTimedOut;
+  const bool acks = IsAcked(verdict, interruption);
   if (acks) leases_->ExpectAck(task);
   --running_;
   ++unsettled_;
@@ -345,11 +385,11 @@ void WorkerCore::EndAttempt(v1::LeasedTask task, Verdict verdict, Interruption i
     OnSettled(task, verdict, {.status = v1::ACK_STATUS_STALE_LEASE, .interruption = interruption});
   }
   lock.lock();
+  if (acks && slow_group_.waits()) HurryAcks(lock);  // the wait may have begun before this ack was in the pipeline
 }
 
 void WorkerCore::OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const Settlement& settlement) {
   if (settled_ != nullptr) {
-    std::lock_guard one(settled_mutex_);
     CallBack(settled_, task, verdict, settlement);
   } else if (const std::string text = DescribeOutcome(task, verdict, settlement); !text.empty()) {
     settler_->Log(task, text);
@@ -360,6 +400,7 @@ void WorkerCore::OnSettled(const v1::LeasedTask& task, const Verdict& verdict, c
     failure_.Update(
         absl::UnavailableError("the worker stopped before all its acks were confirmed, so tasks may run again"));
   }
+  if (slow_group_.Answered(task)) Poll(lock);
   if (verdict.whole_group) {
     --group_snoozes_;
     const auto held = std::stable_partition(ready_.begin(), ready_.end(), [&task](const v1::LeasedTask& other) {

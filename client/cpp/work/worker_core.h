@@ -19,6 +19,7 @@
 #include "client/cpp/work/pending_calls.h"
 #include "client/cpp/work/settler.h"
 #include "client/cpp/work/short_reserve.h"
+#include "client/cpp/work/slow_group.h"
 #include "fila/client.h"
 #include "fila/worker_types.h"
 
@@ -59,6 +60,8 @@ class WorkerCore {
   void EndAttempt(v1::LeasedTask task, Verdict verdict, Interruption interruption, Lock& lock);
   void Poll(Lock& lock);
   std::optional<v1::DequeueRequest> NextPoll() const;
+  std::optional<v1::DequeueRequest> AdmitPoll(Lock& lock);
+  void HurryAcks(Lock& lock);
   void OnTasks(uint64_t poll, uint32_t asked, uint32_t prefetch, absl::StatusOr<v1::DequeueResponse> response);
   void Keep(uint64_t poll, v1::DequeueResponse& response, Lock& lock);
   void OnNoTasks(uint64_t poll, uint32_t slots, const absl::StatusOr<v1::DequeueResponse>& response);
@@ -93,8 +96,8 @@ class WorkerCore {
 
   Client client_;  // shares the user's, which exit() may destroy while our threads run
   const WorkerOptions options_;
-  const bool stoppable_;  // the handler takes a token
-  const SettledCallback settled_;
+  const bool stoppable_;           // the handler takes a token
+  const SettledCallback settled_;  // allows one call at a time
 
   mutable std::mutex mutex_;
   std::condition_variable ready_changed_;  // for idle handlers
@@ -114,6 +117,7 @@ class WorkerCore {
   // Dequeues up to this one began before the reserve went back, so their tasks would overtake it.
   uint64_t last_outdated_poll_ = 0;
   const std::unique_ptr<ShortReserve> short_reserve_;
+  SlowGroup slow_group_;
   uint64_t asked_ = 0;        // the most tasks that the dequeues in polls_ can return
   bool flowing_ = false;      // the last dequeue returned as many tasks as it asked for
   bool awaits_slot_ = false;  // prefetching is of no use until a slot is free
@@ -126,7 +130,6 @@ class WorkerCore {
   int returning_ = 0;  // unfinished nacks of tasks that have not begun
   TimePoint grace_ends_ = TimePoint::max();
   TimePoint idle_since_;
-  std::mutex settled_mutex_;  // allows one call of `settled_` at a time
   std::vector<std::shared_ptr<HandlerThread>> threads_;
   std::thread watchdog_;
   const std::shared_ptr<PendingCalls> pending_;

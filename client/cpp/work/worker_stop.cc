@@ -94,11 +94,15 @@ void WorkerCore::WatchHandlers() {
       ReturnLateReserve(lock);
       continue;
     }
+    if (now >= slow_group_.deadline()) {
+      Poll(lock);
+      continue;
+    }
     if (settled_ == nullptr && LogLateHandler(lock)) continue;
     const TimePoint stuck_at = StuckAt();
     if (now >= stuck_at) return EndAsStuck(lock);
-    watchdog_wake_.wait_until(lock,
-                              std::min({grace_ends_, stuck_at, short_reserve_->deadline(), Later(now, kWatchPeriod)}));
+    watchdog_wake_.wait_until(lock, std::min({grace_ends_, stuck_at, short_reserve_->deadline(), slow_group_.deadline(),
+                                              Later(now, kWatchPeriod)}));
   }
 }
 

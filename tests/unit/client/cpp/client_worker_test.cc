@@ -3,7 +3,9 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 
+#include "client/cpp/work/slow_group.h"
 #include "fila/worker.h"
 #include "tests/unit/client/cpp/client_helper.h"
 
@@ -56,6 +58,38 @@ TEST_F(WorkerTest, HandlesNoMoreThanTasksMax) {
   EXPECT_THAT(cluster_.acked, ::testing::UnorderedElementsAreArray(handled));
   EXPECT_EQ(cluster_.to_lease.size(), 6u);
   EXPECT_EQ(worker.handled(), 4u);
+}
+
+TEST_F(WorkerTest, BesideASlowGroupADequeueWaitsBrieflyForAcksThatAreNotBatched) {
+  v1::LeasedTask of_group;
+  of_group.set_group("slow");
+  Put(2, of_group);
+  of_group.set_group("quick");
+  Put(6, of_group);
+  std::vector<std::chrono::steady_clock::time_point> starts;
+  Worker worker(
+      client_, {.queue = "q", .lease_duration = absl::Seconds(2), .tasks_max = 8},
+      [&](const v1::LeasedTask& task) {
+        if (task.group() == "slow") {  // runs for a third of its lease
+          EXPECT_TRUE(cluster_.Await([&] { return std::ranges::count(cluster_.extended, task.task_id()) > 0; }));
+        } else {
+          EXPECT_TRUE(cluster_.Await([&] { return cluster_.acked.size() == 2; }));
+          const auto look = cluster_.Look();
+          node_.answering = false;
+          starts.push_back(std::chrono::steady_clock::now());
+        }
+        return Verdict::Done();
+      },
+      nullptr);
+  EXPECT_TRUE(cluster_.Await([&] { return starts.size() == 6 && node_.ack_calls >= 5; }));
+  {
+    const auto look = cluster_.Look();
+    node_.answering = true;
+    cluster_.changed.notify_all();
+  }
+  EXPECT_TRUE(worker.Wait().ok());
+  ASSERT_EQ(starts.size(), 6U);
+  EXPECT_GE(starts.back() - starts.front(), SlowGroup::kAckWaitMax);
 }
 
 TEST_F(WorkerTest, EndsWhenTheQueueStaysEmpty) {
