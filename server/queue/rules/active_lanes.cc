@@ -17,6 +17,14 @@ uint64_t Surplus(const Share& share, const Share& lightest) {
   return share.held - share.weight * lightest.held / lightest.weight;
 }
 
+// The surplus that an extra turn must make up for. A weight divides it, but only as far as other groups have taken
+// turns while the lightest waited. Beside a single group, an extra turn could take that group's only slot.
+uint64_t Handicap(const Share& share, const Share& lightest, uint64_t lightest_waited) {
+  const uint64_t surplus = Surplus(share, lightest);
+  const uint64_t divisor = std::clamp<uint64_t>(lightest_waited, 1, share.weight);
+  return (surplus + divisor - 1) / divisor + std::min(lightest.held, kHandicapOfBusyMax);
+}
+
 // Whether `turns` is at least kWaitPerSurplus to the power of `tasks`.
 bool HasWaitedEnough(uint64_t turns, uint64_t tasks) {
   for (; tasks > 0 && turns > 0; --tasks) turns /= kWaitPerSurplus;
@@ -42,7 +50,8 @@ Decision Decide(const Contenders& all, uint64_t next_turn, uint32_t passes) {
     passes_one |= surplus > 0 && rival->turn < lightest->turn;
     if (surplus > 0 && passes < kWaitPerSurplus) continue;
     const uint64_t waited = next_turn - rival->turn;
-    if (surplus > 0 && !HasWaitedEnough(waited, surplus + std::min(lightest->share.held, kHandicapOfBusyMax))) continue;
+    if (surplus > 0 && !HasWaitedEnough(waited, Handicap(rival->share, lightest->share, next_turn - lightest->turn)))
+      continue;
     const uint64_t claim = surplus == 0 ? waited : waited / kWaitPerSurplus;
     if (claim < best_claim || (surplus == 0 && claim == best_claim)) continue;
     winner = rival;

@@ -65,7 +65,8 @@ void QueueOracle::CheckShare(const std::vector<const Task*>& so_far) {
   }
   // The lightest group has waited for one turn at least.
   const uint64_t waited = TurnsWaited(leased);
-  Require(static_cast<double>(waited) >= std::pow(kTurnsPerSurplusTask, surplus), kShares, "task ", leased.id,
+  const int64_t by_weight = (surplus + weight - 1) / weight;
+  Require(static_cast<double>(waited) >= std::pow(kTurnsPerSurplusTask, by_weight), kShares, "task ", leased.id,
           " passes ", lightest->id, " after ", waited, " turns, although its group holds ", held[leased.group],
           " tasks with weight ", weight, ", and the other ", held[lightest->group]);
 }

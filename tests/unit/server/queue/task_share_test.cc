@@ -119,6 +119,14 @@ TEST_F(TaskShare, TwoLongTasksDoNotStopAGroupBesideManyOthers) {
   EXPECT_EQ(std::ranges::count(Cycle(800), 'a'), 3);
 }
 
+TEST_F(TaskShare, AWeightKeepsTurnsForAGroupWithSeveralLongTasks) {
+  Fill("a", 20);
+  Run({Weigh("a", 4)});
+  Hold(4);
+  Fill("bcdefghijk", 100);
+  EXPECT_GE(std::ranges::count(Cycle(800), 'a'), 4);
+}
+
 TEST_F(TaskShare, SlowAndQuickTasksEachKeepHalfOfTheSlots) {
   Fill("ab", 1000);
   Hold(8);
