@@ -15,6 +15,14 @@ type quickAcks struct {
 	allAnswered chan struct{} // of the last dequeue that had to wait
 }
 
+// began must come before the handlers of the tasks start.
+func (q *quickAcks) began(tasks []*filapb.LeasedTask) {
+	now := time.Now()
+	q.mutex.Lock()
+	defer q.mutex.Unlock()
+	q.rule.began(tasks, now)
+}
+
 // ended must come before the task frees its place. If it returns true, call answered once the task is settled.
 func (q *quickAcks) ended(task *filapb.LeasedTask, got outcome) bool {
 	now := time.Now()

@@ -131,6 +131,7 @@ func newRun(w Worker) *run {
 	return &run{
 		Worker: w, api: w.Client.api, info: info, logger: w.Client.conn.logger.With("queue", cmp.Or(w.Queue, "default")),
 		places: newPlaces(), late: newPlaces(), unsettled: make(chan struct{}, unsettledMax),
+		quickAcks: quickAcks{rule: slowGroup{oneSlot: w.Concurrency == 1}},
 	}
 }
 
@@ -164,6 +165,7 @@ func (r *run) takeTasks() error {
 			return err
 		}
 		r.places.add(usage{tasks: len(leased), held: len(leased), running: len(leased)})
+		r.quickAcks.began(leased)
 		for _, task := range leased {
 			go func() {
 				defer r.places.add(usage{tasks: -1})

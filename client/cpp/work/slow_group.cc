@@ -14,17 +14,44 @@ uint64_t HashOfLease(const v1::LeasedTask& task) {
 
 }  // namespace
 
+void SlowGroup::Began(const v1::LeasedTask& task, Clock::time_point now) {
+  if (one_slot_) return;
+  ForgetIfGone(now);
+  CountRunning(task.group(), 1);
+}
+
 void SlowGroup::Ended(const v1::LeasedTask& task, Clock::duration took, Clock::time_point now, bool plain_ack) {
+  if (one_slot_) return;
+  ForgetIfGone(now);  // while this task still counts
+  CountRunning(task.group(), -1);
   has_groups_ = has_groups_ || !task.group().empty();
-  if (took < kSlowTaskMin) {
-    if (plain_ack && has_groups_) unanswered_.emplace(HashOfLease(task), Ack{.group = task.group()});
+  if (took >= kSlowTaskMin) {
+    if (last_slow_ == task.group()) group_ = task.group();
+    last_slow_ = task.group();
+  } else if (plain_ack && has_groups_) {
+    unanswered_.emplace(HashOfLease(task), Ack{.group = task.group()});
+  }
+  if (group_ == task.group()) until_ = now + kLinger;
+}
+
+void SlowGroup::CountRunning(const std::string& group, int change) {
+  if (group.empty()) {
+    running_without_group_ += change;
     return;
   }
-  if (last_slow_ == task.group()) {
-    until_ = group_ == task.group() ? std::max(until_, now + 2 * took) : now + 2 * took;
-    group_ = task.group();
-  }
-  last_slow_ = task.group();
+  const auto entry = running_.try_emplace(group).first;
+  entry->second += change;
+  if (entry->second == 0) running_.erase(entry);
+}
+
+bool SlowGroup::Runs(const std::string& group) const {
+  return group.empty() ? running_without_group_ > 0 : running_.contains(group);
+}
+
+void SlowGroup::ForgetIfGone(Clock::time_point now) {
+  if (!group_ || now < until_ || Runs(*group_)) return;
+  if (last_slow_ == group_) last_slow_.reset();
+  group_.reset();
 }
 
 bool SlowGroup::Answered(const v1::LeasedTask& task) {
@@ -40,10 +67,11 @@ uint32_t SlowGroup::Admit(uint32_t slots, Clock::time_point now) {
     wait_.reset();
     return slots;
   }
-  if (now >= until_) return slots;
+  ForgetIfGone(now);
+  if (!group_) return slots;
   size_t acks = 0;
   for (auto& [lease, ack] : unanswered_) {
-    ack.awaited = ack.group != group_;
+    ack.awaited = ack.group != *group_;
     if (ack.awaited) ++acks;
   }
   if (acks == 0) return slots;

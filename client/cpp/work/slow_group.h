@@ -3,7 +3,8 @@
 // A node gives a free slot to the group that holds the fewest leases, and a task counts until its ack arrives. So a
 // dequeue that overtakes the acks of quick tasks gives their slots to a group of slow ones, which keeps them for long.
 // Waiting costs a round trip, so dequeues wait only while there is a slow group: one that had two slow tasks in a row.
-// A single outlier changes nothing.
+// A single outlier changes nothing. The group stays the slow one while any of its tasks runs here, and for kLinger
+// after the last. Then it takes two in a row again.
 #ifndef FILA_CLIENT_CPP_WORK_SLOW_GROUP_H_
 #define FILA_CLIENT_CPP_WORK_SLOW_GROUP_H_
 
@@ -25,7 +26,13 @@ class SlowGroup {
 
   static constexpr Clock::duration kSlowTaskMin = std::chrono::milliseconds(100);
   static constexpr Clock::duration kAckWaitMax = std::chrono::milliseconds(100);
+  static constexpr Clock::duration kLinger = std::chrono::seconds(1);
 
+  // A worker with one slot has none to share, so it never waits.
+  explicit SlowGroup(int slots) : one_slot_(slots == 1) {}
+
+  // A handler begins. Its task counts as running until Ended.
+  void Began(const v1::LeasedTask& task, Clock::time_point now);
   // A handler has run for `took`. `plain_ack`: its task is done, and has no follow-up tasks.
   void Ended(const v1::LeasedTask& task, Clock::duration took, Clock::time_point now, bool plain_ack);
   // A task is settled. Returns whether its ack was the last that the dequeue waits for.
@@ -52,9 +59,16 @@ class SlowGroup {
     Clock::time_point deadline;
   };
 
-  std::optional<std::string> last_slow_;  // the group of the last slow task
-  std::string group_;                     // the slow group, before until_
-  Clock::time_point until_ = Clock::time_point::min();
+  void CountRunning(const std::string& group, int change);
+  bool Runs(const std::string& group) const;
+  void ForgetIfGone(Clock::time_point now);
+
+  const bool one_slot_;
+  std::unordered_map<std::string, int> running_;  // tasks by group; no entry is 0
+  int running_without_group_ = 0;                 // spares these tasks the map
+  std::optional<std::string> last_slow_;          // the group of the last slow task
+  std::optional<std::string> group_;              // the slow group, as of the last ForgetIfGone
+  Clock::time_point until_;                       // kLinger after the last end of a task of group_
   bool has_groups_ = false;                       // until a task has one, no ack is worth noting
   std::unordered_map<uint64_t, Ack> unanswered_;  // of quick tasks, by a hash of the lease
   std::optional<Wait> wait_;

@@ -65,6 +65,7 @@ WorkerCore::WorkerCore(Client& client, WorkerOptions options, bool stoppable, Se
       stoppable_(stoppable),
       settled_(OneAtATime(std::move(settled))),
       short_reserve_(std::make_unique<ShortReserve>(static_cast<uint64_t>(options_.parallelism))),
+      slow_group_(options_.parallelism),
       idle_since_(steady_clock::now()),
       pending_(std::make_shared<PendingCalls>()),
       leases_(std::make_unique<LeaseKeeper>(client_, options_)) {
@@ -341,6 +342,7 @@ void WorkerCore::HandleTasks(HandlerThread& self) {
     short_reserve_->Began();
     self.Begin(std::move(ready_.front()));
     ready_.pop_front();
+    slow_group_.Began(self.task(), began);
     ++running_;
     ++handled_;
     const std::stop_token stop = stoppable_ ? leases_->Begin(self.task()) : std::stop_token();

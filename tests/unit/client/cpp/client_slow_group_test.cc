@@ -10,13 +10,24 @@ namespace {
 
 class SlowGroupTest : public ::testing::Test {
  protected:
-  v1::LeasedTask End(const std::string& group, int milliseconds, bool plain_ack = true) {
+  v1::LeasedTask Begin(const std::string& group) {
     v1::LeasedTask task;
     task.set_task_id(std::to_string(++tasks_));
     task.set_group(group);
+    rule_.Began(task, now_);
+    return task;
+  }
+
+  v1::LeasedTask End(const v1::LeasedTask& task, int milliseconds, bool plain_ack = true) {
     rule_.Ended(task, std::chrono::milliseconds(milliseconds), now_, plain_ack);
     return task;
   }
+
+  v1::LeasedTask End(const std::string& group, int milliseconds, bool plain_ack = true) {
+    return End(Begin(group), milliseconds, plain_ack);
+  }
+
+  void Pass(int milliseconds) { now_ += std::chrono::milliseconds(milliseconds); }
 
   void MakeSlow(const std::string& group) {
     End(group, 1000);
@@ -31,7 +42,7 @@ class SlowGroupTest : public ::testing::Test {
     return waits;
   }
 
-  SlowGroup rule_;
+  SlowGroup rule_{8};
   SlowGroup::Clock::time_point now_{std::chrono::hours(1)};
   int tasks_ = 0;
 };
@@ -50,20 +61,57 @@ TEST_F(SlowGroupTest, TakesTwoSlowTasksOfOneGroupInARow) {
   EXPECT_TRUE(WaitsFor("a"));
 }
 
-TEST_F(SlowGroupTest, LastsTwiceAsLongAsItsTaskAndIsNeverShortened) {
-  MakeSlow("a");
-  End("a", 100);
-  now_ += std::chrono::milliseconds(1999);
-  EXPECT_TRUE(WaitsFor("quick"));
-  now_ += std::chrono::milliseconds(1);
-  EXPECT_FALSE(WaitsFor("quick"));
+TEST_F(SlowGroupTest, LastsASecondHoweverLongItsTasksTook) {
+  for (const int milliseconds : {100, 3'600'000}) {
+    End("a", milliseconds);
+    End("a", milliseconds);
+    Pass(999);
+    EXPECT_TRUE(WaitsFor("quick")) << milliseconds;
+    Pass(1);
+    EXPECT_FALSE(WaitsFor("quick")) << milliseconds;
+  }
 }
 
-TEST_F(SlowGroupTest, AnotherGroupGetsItsOwnTime) {
+TEST_F(SlowGroupTest, StaysWhileAnyOfItsTasksRuns) {
+  Begin("other");
+  for (const char* group : {"a", ""}) {
+    const v1::LeasedTask earlier = Begin(group);
+    MakeSlow(group);
+    Pass(60'000);
+    EXPECT_TRUE(WaitsFor("quick")) << group;
+    End(earlier, 60'000);
+    Pass(999);
+    const v1::LeasedTask later = Begin(group);
+    Pass(50);
+    EXPECT_TRUE(WaitsFor("quick")) << group;
+    End(later, 50, /*plain_ack=*/false);
+    Pass(999);
+    EXPECT_TRUE(WaitsFor("quick")) << group;
+    Pass(1);
+    EXPECT_FALSE(WaitsFor("quick")) << group;
+  }
+}
+
+TEST_F(SlowGroupTest, OnceGoneItTakesTwoSlowTasksAgain) {
+  MakeSlow("a");
+  Pass(1000);
+  const v1::LeasedTask first = Begin("a");
+  EXPECT_FALSE(WaitsFor("quick"));
+  End(first, 100);
+  EXPECT_FALSE(WaitsFor("quick"));
+  End("a", 100);
+  EXPECT_TRUE(WaitsFor("quick"));
+}
+
+TEST_F(SlowGroupTest, AnotherGroupKeepsItsFirstSlowTaskAndGetsItsOwnTime) {
   MakeSlow("a");
   End("b", 100);
+  Pass(1000);
+  Begin("a");
   End("b", 100);
-  now_ += std::chrono::milliseconds(200);
+  Pass(999);
+  EXPECT_TRUE(WaitsFor("quick"));
+  Pass(1);
   EXPECT_FALSE(WaitsFor("quick"));
 }
 

@@ -60,36 +60,80 @@ TEST_F(WorkerTest, HandlesNoMoreThanTasksMax) {
   EXPECT_EQ(worker.handled(), 4u);
 }
 
-TEST_F(WorkerTest, BesideASlowGroupADequeueWaitsBrieflyForAcksThatAreNotBatched) {
-  v1::LeasedTask of_group;
-  of_group.set_group("slow");
-  Put(2, of_group);
-  of_group.set_group("quick");
-  Put(6, of_group);
-  std::vector<std::chrono::steady_clock::time_point> starts;
-  Worker worker(
-      client_, {.queue = "q", .lease_duration = absl::Seconds(2), .tasks_max = 8},
-      [&](const v1::LeasedTask& task) {
-        if (task.group() == "slow") {  // runs for a third of its lease
-          EXPECT_TRUE(cluster_.Await([&] { return std::ranges::count(cluster_.extended, task.task_id()) > 0; }));
-        } else {
-          EXPECT_TRUE(cluster_.Await([&] { return cluster_.acked.size() == 2; }));
-          const auto look = cluster_.Look();
-          node_.answering = false;
-          starts.push_back(std::chrono::steady_clock::now());
-        }
-        return Verdict::Done();
-      },
-      nullptr);
-  EXPECT_TRUE(cluster_.Await([&] { return starts.size() == 6 && node_.ack_calls >= 5; }));
-  {
-    const auto look = cluster_.Look();
-    node_.answering = true;
-    cluster_.changed.notify_all();
+class WorkerWaitTest : public WorkerTest {
+ protected:
+  static constexpr size_t kQuickTasks = 6;
+
+  void PutOf(const std::string& group, int count, const std::string& set = "") {
+    v1::LeasedTask task;
+    task.set_group(group);
+    task.set_set(set);
+    Put(count, task);
   }
-  EXPECT_TRUE(worker.Wait().ok());
-  ASSERT_EQ(starts.size(), 6U);
-  EXPECT_GE(starts.back() - starts.front(), SlowGroup::kAckWaitMax);
+
+  // Takes the first of two slots until the quick tasks have run.
+  void PutHeld(const std::string& group) { PutOf(group, 1, "held"); }
+
+  // Runs the tasks so far, and then quick ones whose acks get no answer until the node has had `ack_calls` in all.
+  // Returns the shortest time between the starts of two of those.
+  SlowGroup::Clock::duration ShortestGap(int slots, uint64_t ack_calls) {
+    const auto acks_before = static_cast<size_t>(next_ - (slots - 1));
+    PutOf("quick", kQuickTasks);
+    std::vector<SlowGroup::Clock::time_point> starts;
+    Worker worker(
+        client_,
+        {.queue = "q",
+         .parallelism = slots,
+         .lease_duration = absl::Seconds(2),
+         .tasks_max = static_cast<uint64_t>(next_)},
+        [&](const v1::LeasedTask& task) {
+          if (task.set() == "held") {
+            EXPECT_TRUE(cluster_.Await([&] { return starts.size() == kQuickTasks; }));
+          } else if (task.group() == "quick") {
+            EXPECT_TRUE(cluster_.Await([&] { return cluster_.acked.size() == acks_before; }));
+            const auto look = cluster_.Look();
+            node_.answering = false;
+            starts.push_back(SlowGroup::Clock::now());
+            cluster_.changed.notify_all();
+          } else {
+            // Each takes a third of the lease, so the outlier outlasts SlowGroup::kLinger.
+            const int extensions = task.group() == "outlier" ? 3 : 1;
+            EXPECT_TRUE(
+                cluster_.Await([&] { return std::ranges::count(cluster_.extended, task.task_id()) >= extensions; }));
+          }
+          return Verdict::Done();
+        },
+        nullptr);
+    EXPECT_TRUE(cluster_.Await([&] { return starts.size() == kQuickTasks && node_.ack_calls >= ack_calls; }));
+    {
+      const auto look = cluster_.Look();
+      node_.answering = true;
+      cluster_.changed.notify_all();
+    }
+    EXPECT_TRUE(worker.Wait().ok());
+    auto shortest = SlowGroup::Clock::duration::max();
+    for (size_t i = 1; i < starts.size(); ++i) shortest = std::min(shortest, starts[i] - starts[i - 1]);
+    return shortest;
+  }
+};
+
+TEST_F(WorkerWaitTest, BesideASlowGroupADequeueWaitsBrieflyForAcksThatAreNotBatched) {
+  PutHeld("slow");
+  PutOf("slow", 2);
+  PutOf("outlier", 1);
+  EXPECT_GE(ShortestGap(/*slots=*/2, /*ack_calls=*/6), SlowGroup::kAckWaitMax);
+}
+
+TEST_F(WorkerWaitTest, NoDequeueWaitsOnceTheSlowGroupHasGone) {
+  PutHeld("other");
+  PutOf("slow", 2);
+  PutOf("outlier", 1);
+  EXPECT_LT(ShortestGap(/*slots=*/2, /*ack_calls=*/0), SlowGroup::kAckWaitMax);
+}
+
+TEST_F(WorkerWaitTest, AWorkerWithOneSlotNeverWaits) {
+  PutOf("slow", 2);
+  EXPECT_LT(ShortestGap(/*slots=*/1, /*ack_calls=*/0), SlowGroup::kAckWaitMax);
 }
 
 TEST_F(WorkerTest, EndsWhenTheQueueStaysEmpty) {
