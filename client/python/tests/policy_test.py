@@ -29,6 +29,20 @@ def answer_of(text):
         members=[{"node_id": int(each)} for each in voters], set_aside=aside == "1", restored=cluster.startswith("r"))
 
 
+def speeds_after(slots, events):
+    groups = GroupSpeeds(int(slots))
+    for group, kind, *digits in events:
+        if kind == "=":
+            groups.ended(group, int("".join(digits)) / 1000)
+        elif kind == "*":
+            for _ in range(int("".join(digits))):
+                groups.began(group)
+                groups.ended(group, 0.001)
+        else:
+            {"+": groups.began, "?": groups.held_back, "!": groups.kept_waiting}[kind](group)
+    return groups
+
+
 class Policy(unittest.TestCase):
     def test_of_prefetching(self):
         for flag, limit, prefetch, wait in rows("waits"):
@@ -42,25 +56,25 @@ class Policy(unittest.TestCase):
 
     def test_of_slow_groups(self) -> None:
         for slots, prefetch, start, *events in rows("group_speeds"):
-            groups = GroupSpeeds(int(slots))
-            for group, kind, *digits in events:
-                if kind == "=":
-                    groups.ended(group, int("".join(digits)) / 1000)
-                elif kind == "*":
-                    for _ in range(int("".join(digits))):
-                        groups.began(group)
-                        groups.ended(group, 0.001)
-                else:
-                    {"+": groups.began, "?": groups.held_back, "!": groups.kept_waiting}[kind](group)
+            groups = speeds_after(slots, events)
             self.assertEqual(groups.allows_prefetch(), prefetch == "yes", events)
             self.assertEqual(groups.allows_start("a"), start == "yes", events)
+        for slots, trickles, backlog, *events in rows("group_backlogs"):
+            groups = speeds_after(slots, events)
+            self.assertEqual((groups.trickles("a"), groups.with_backlog() or "-"), (trickles == "yes", backlog), events)
 
     def test_of_the_group_that_makes_dequeues_wait(self) -> None:
-        for later, group, *events in rows("slow_group_spans"):
-            slow_group = SlowGroup()
-            for at, event in enumerate(events, 1):
-                slow_group.ended(event[0], int(event[2:]) / 1000, at / 1000)
-            self.assertEqual(slow_group.at((len(events) + int(later)) / 1000) or "-", group, events)
+        for slots, expected, *events in rows("slow_group_spans"):
+            slow_group, now = SlowGroup(int(slots)), 0.0
+            for group, kind, *digits in events:
+                seconds = int("".join(digits) or 0) / 1000
+                if kind == ".":
+                    now += seconds
+                if kind in "+*":
+                    slow_group.began(group, now)
+                if kind in "=*":
+                    slow_group.ended(group, seconds, now)
+            self.assertEqual(slow_group.at(now) or "-", expected, events)
 
     def test_of_settlement(self):
         for code, reason, *steps in rows("refusals"):

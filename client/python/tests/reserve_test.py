@@ -88,22 +88,24 @@ class NewGroup(unittest.TestCase):
         self.assertTrue(self.reserve.next(0.001))
         self.assertEqual(self.reserve.deadline, 0.5)
 
-    def test_ends_the_prefetch_otherwise(self) -> None:
+    def test_sends_the_buffer_back_otherwise_and_the_prefetch_goes_on(self) -> None:
         self.begin(more=100)
         self.assertEqual((self.reserve.next(0.05), self.reserve.deadline), (None, SLOW_SECONDS))
         self.reserve.clear()
         self.reserve.handled(0.001, 0.001)
         self.reserve.add([mock.Mock(group="quick", last_attempt=False)], 1, math.inf, 0.2)
-        self.assertEqual(self.reserve.wanted(2), (5, 0))
+        self.assertGreater(self.reserve.wanted(2)[1], 0)
 
-    def test_ends_the_prefetch_as_soon_as_it_waits_if_it_was_slow(self) -> None:
+    def test_ends_the_prefetch_as_soon_as_it_waits_for_more_than_half_of_the_slots(self) -> None:
         self.begin(more=100)
         self.reserve.groups.ended("new", 2.0)
-        self.assertTrue(self.reserve.next(0.0))
-        self.reserve.groups.began("new")
+        for _ in range(3):
+            self.assertTrue(self.reserve.next(0.0))
+            self.reserve.groups.began("new")
         self.assertTrue(self.reserve.groups.allows_prefetch())
         self.assertIsNone(self.reserve.next(0.0))
-        self.assertFalse(self.reserve.groups.allows_prefetch())
+        self.reserve.remove(lambda _: True)
+        self.assertEqual(self.reserve.wanted(4), (4, 0))
 
 
 class QuickAcks(unittest.IsolatedAsyncioTestCase):

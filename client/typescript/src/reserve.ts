@@ -87,6 +87,11 @@ export class Reserve {
     return undefined;
   }
 
+  /** Whether a task that has just ended counts for finished(). Ask before `groups` hears of its end. */
+  setsPace(group: string): boolean {
+    return this.prefetch !== undefined || !this.groups.trickles(group);
+  }
+
   /** One of so many overlapping handlers has ended after this time. Quick ones that run alone may have had the thread to themselves. */
   finished(time: number, running: number): void {
     const perTask = time > QUICK ? time : time * this.slots / running;

@@ -83,7 +83,7 @@ export class Worker {
   private readonly stuck: number;
   private readonly surroundings: Surroundings;
   private readonly reserve: Reserve;
-  private readonly slowGroup = new SlowGroup();
+  private readonly slowGroup: SlowGroup;
   private readonly send: (message: ToKeeper) => void;
   private readonly running = new Map<string, Running>();  // by lease token; each holds a place
   private readonly timers: {reserve?: Timer; grace?: Timer} = {};
@@ -110,6 +110,7 @@ export class Worker {
     this.refuseRivals(name);
     const {concurrency = 1, lease, prefetch, stuck = 30_000, backoff, signal} = this.options;
     [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(prefetch, concurrency)];
+    this.slowGroup = new SlowGroup(concurrency);
     const {logger, warnOnce, timeout} = client.calls;
     this.surroundings = {
       queue: name, format, calls: client.calls, logger, warnOnce, backoff,
@@ -236,7 +237,7 @@ export class Worker {
     const wanted = this.hasBlocked ? {count: Number(isIdle), prefetch: 0} : this.reserve.wanted(this.running.size);
     if (!wanted.count) return;
     this.taking = {...wanted, isAwaited};
-    const slowGroup = wanted.prefetch ? undefined : this.slowGroup.at(now());
+    const slowGroup = wanted.prefetch ? undefined : this.slowGroup.at(now()) ?? this.reserve.groups.withBacklog();
     this.send({kind: "take", ...wanted, slowGroup, answered: isAwaited ? sharedCells(1) : undefined});
   }
 
@@ -284,6 +285,7 @@ export class Worker {
     const running: Running = {attempt, token, began: now(), finishedBefore: this.finished, state: "running"};
     this.running.set(token, running);
     this.reserve.groups.began(attempt.group);
+    this.slowGroup.began(attempt.group, running.began);
     this.owesStart = false;
     const limit = leased.time_limit && millisecondsIn(leased.time_limit);
     if (limit && limit < 2 ** 31) {
@@ -311,6 +313,7 @@ export class Worker {
     cancel(running.timer);
     this.running.delete(running.token);
     const group = running.attempt.group, ended = now(), time = ended - running.began;
+    const setsPace = this.reserve.setsPace(group);
     this.reserve.groups.ended(group, time);
     this.slowGroup.ended(group, time, ended);
     this.schedule();
@@ -320,7 +323,7 @@ export class Worker {
       this.settle(outcome);
     }
     const together = Math.min(this.running.size + ++this.finished - running.finishedBefore, this.concurrency);
-    this.reserve.finished(now() - running.began, together);  // last, because settling can take longer than a handler
+    if (setsPace) this.reserve.finished(now() - running.began, together);  // last, because settling can take longer than a handler
   }
 
   /** The cluster has ended the attempt, and counted it. Its handler keeps its place until it returns. */

@@ -447,21 +447,28 @@ export async function aWaitOutlastsANodeWithTooManyWaits() {
 }
 
 export async function besideASlowGroupADequeueWaitsAMomentForQuickAcks() {
-  const groups = ["big", "big", "ana"], askedAt = [];
+  // The first task keeps one slot, and its group the slow one, although the quick task ends 1.2 s after the other two.
+  const groups = ["big", "big", "big", "ana"];
+  let taken = 0, quickEndedAt, askedAt;
   const answer = async ({leases}) => {
     if (leases) {
-      if (leases.some((lease) => lease.task_id === "3")) await until(() => askedAt.length > 3);
+      if (leases.some((lease) => lease.task_id === "4")) await until(() => askedAt);
       return [200, {results: leases.map(() => ({status: "ACK_STATUS_OK"}))}];
     }
-    const id = String(askedAt.push(performance.now())), group = groups.shift();
+    const id = String(++taken), group = groups.shift();
+    if (group === "ana") await sleep(1200);
+    if (!group) askedAt = askedAt || performance.now();
     const task = {task_id: id, lease_token: id, group, payload_text: "1", headers: {}, attempt: 1, lease_duration: "3600s"};
     return [200, {tasks: group ? [task] : []}];
   };
   await withStandIn({}, answer, async (own) => {
-    own.work((task) => task.group === "big" ? sleep(1000) : undefined, {prefetch: 0});
-    await until(() => askedAt.length > 3);
+    own.work(async (task) => {
+      if (task.group === "big") await (task.id === "1" ? until(() => askedAt) : sleep(150));
+      else quickEndedAt = performance.now();
+    }, {concurrency: 2, prefetch: 0});
+    await until(() => askedAt);
   });
-  assert.ok(askedAt[3] - askedAt[2] >= 95, String(askedAt));
+  assert.ok(askedAt - quickEndedAt >= 95, `${askedAt - quickEndedAt} ms`);
 }
 
 export async function aDequeueWaitsOnlyForEarlierPlainAcksOfOtherGroups() {

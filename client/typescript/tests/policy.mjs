@@ -21,6 +21,13 @@ function answerOf(text) {
     restored: cluster_id.startsWith("r")};
 }
 
+function speedsAfter(slots, events) {
+  const groups = new GroupSpeeds(Number(slots)), methods = {"+": "began", "=": "ended", "?": "heldBack", "!": "keptWaiting"};
+  const spelledOut = (event) => event[1] === "*" ? Array(Number(event.slice(2))).fill([`${event[0]}+`, `${event[0]}=1`]).flat() : event;
+  for (const event of events.flatMap(spelledOut)) groups[methods[event[1]]](event[0], Number(event.slice(2)));
+  return groups;
+}
+
 for (const [flag, limit, prefetch, wait] of rows("waits")) {
   const patience = policy.patienceOf([{}, {[flag]: true, time_limit: Number(limit) ? `${limit}s` : undefined}, {}]);
   assert.equal(policy.waitMost(patience, Number(prefetch)), Number(wait), `${flag} ${limit}`);
@@ -32,15 +39,23 @@ for (const [slots, inHand, reserve, count, prefetch] of rows("dequeues", Number)
   assert.deepEqual(policy.tasksWanted(slots, inHand, reserve), {count, prefetch});
 }
 for (const [slots, prefetch, start, ...events] of rows("group_speeds")) {
-  const groups = new GroupSpeeds(Number(slots)), methods = {"+": "began", "=": "ended", "?": "heldBack", "!": "keptWaiting"};
-  const spelledOut = (event) => event[1] === "*" ? Array(Number(event.slice(2))).fill([`${event[0]}+`, `${event[0]}=1`]).flat() : event;
-  for (const event of events.flatMap(spelledOut)) groups[methods[event[1]]](event[0], Number(event.slice(2)));
+  const groups = speedsAfter(slots, events);
   assert.deepEqual([groups.allowsPrefetch(), groups.allowsStart("a")], [prefetch === "yes", start === "yes"], events.join(" "));
 }
-for (const [later, group, ...events] of rows("slow_group_spans")) {
-  const slowGroup = new SlowGroup();
-  events.forEach((event, at) => slowGroup.ended(event[0], Number(event.slice(2)), at + 1));
-  assert.equal(slowGroup.at(events.length + Number(later)) ?? "-", group, events.join(" "));
+for (const [slots, trickles, backlog, ...events] of rows("group_backlogs")) {
+  const groups = speedsAfter(slots, events);
+  assert.deepEqual([groups.trickles("a"), groups.withBacklog() ?? "-"], [trickles === "yes", backlog], events.join(" "));
+}
+for (const [slots, expected, ...events] of rows("slow_group_spans")) {
+  const slowGroup = new SlowGroup(Number(slots));
+  let now = 0;
+  for (const [group, kind, ...digits] of events) {
+    const time = Number(digits.join(""));
+    if (kind === ".") now += time;
+    if ("+*".includes(kind)) slowGroup.began(group, now);
+    if ("=*".includes(kind)) slowGroup.ended(group, time, now);
+  }
+  assert.equal(slowGroup.at(now) ?? "-", expected, events.join(" "));
 }
 for (const [code, reason, ...steps] of rows("refusals")) {
   const details = reason === "-" ? [] : [{domain: "fila", reason}, reason === "QUEUE_FULL" ? {retry_delay: "1s"} : {}];

@@ -6,12 +6,13 @@ too late, because only the quick ones end. So the worker knows the speed of each
 
 - A group that isn't known to be quick gets only a quarter of the slots from the buffer. Its next task waits until a
   handler shows that it is quick. If none does within SLOW_SECONDS, the group is slow, and the buffer goes back.
-- Slow groups get that quarter together, or four of them would have every slot. While they run more, the worker doesn't
-  prefetch, so the node chooses for each free slot. A single long task doesn't stop the prefetch.
-- If a slow group's task has to wait in the buffer, they compete for more. Then the worker doesn't prefetch while it
-  runs any slow task. Only a new try shows when that is over, and it can cost a buffer, so each pause is twice as long.
+- Slow groups get half of the slots together. If one of their tasks has to wait beyond that, they have a backlog. Then
+  the worker doesn't prefetch while it runs a slow task, so the node chooses for each free slot.
+- Only a new try shows for sure that the backlog has gone, and it can cost a buffer, so each pause is twice as long. A
+  node prefers the group that holds the fewest tasks, so a task for a group that has more than the slow ones is a sign
+  of it, and shortens the pause. It is no proof, because groups have weights, and tasks in other workers.
 
-client/typescript/src/group_speeds.ts has the same rules, and tests/support/policy/group_speeds.txt has examples.
+client/typescript/src/group_speeds.ts has the same rules, and tests/support/policy/group_*.txt have examples.
 """
 
 from __future__ import annotations
@@ -22,29 +23,44 @@ SLOW_SECONDS = 0.1
 SAMPLE_SECONDS_MOST = 1.0  # so one outlier doesn't make a quick group slow
 GROUPS_MOST = 1000  # then it forgets them all
 FIRST_PAUSE_STARTS, PAUSE_STARTS_MOST = 1000, 32_000  # a pause lasts for so many starts of any group
+SIGN_STARTS = 32  # what a start counts for if it is a sign that the backlog has gone
 
 
 class GroupSpeeds:
     """Tasks without a group count as the group ""."""
 
     def __init__(self, slots: int) -> None:
-        self._trial_slots = max(slots // 4, 1)
+        self._trial_slots, self._slow_slots = max(slots // 4, 1), max(slots // 2, 1)
         self._seconds: Dict[str, float] = {}  # moving averages
         self._running: Dict[str, int] = {}
         self._pause_left, self._next_pause = 0, FIRST_PAUSE_STARTS
+        self._paused_for = self._last_begun = ""
 
     def allows_prefetch(self) -> bool:
-        return self._slow_running() <= (0 if self._pause_left else self._trial_slots)
+        return not self._pause_left or not self._slow_running()
+
+    def with_backlog(self) -> Optional[str]:
+        """The group that has caused the pause, while it runs. It is known before any of its tasks has ended."""
+        return self._paused_for if self._pause_left and self._paused_for in self._running else None
+
+    def trickles(self, group: str) -> bool:
+        """Whether it is slow, has no backlog, and runs among quick tasks. Then it doesn't set the buffer's pace."""
+        among_quick = self._last_begun in self._seconds and not self._is_slow(self._last_begun)
+        return among_quick and self._is_slow(group) and not self._pause_left
 
     def allows_start(self, group: str) -> bool:
         """Of a prefetched task."""
         if self._is_slow(group):
-            return self._slow_running() < self._trial_slots
+            return self._slow_running() < self._slow_slots
         return group in self._seconds or self._running.get(group, 0) < self._trial_slots
 
     def began(self, group: str) -> None:
-        self._running[group] = self._running.get(group, 0) + 1
-        self._pause_left = max(self._pause_left - 1, 0)
+        running = self._running.get(group, 0)
+        if self._pause_left:
+            self._pause_left = max(self._pause_left - (SIGN_STARTS if running > self._slow_running() else 1), 0)
+        elif self._next_pause > FIRST_PAUSE_STARTS:  # or bursts that are hours apart would add up
+            self._next_pause -= 1
+        self._running[group], self._last_begun = running + 1, group
 
     def ended(self, group: str, seconds: Optional[float]) -> None:
         """Without `seconds`, the handler was never called."""
@@ -58,12 +74,14 @@ class GroupSpeeds:
 
     def held_back(self, group: str) -> None:
         """A prefetched task of this group may not start yet."""
-        if self._is_slow(group) and not self._pause_left:
+        if not self._pause_left and self._is_slow(group) and not self.allows_start(group):
             self._pause_left, self._next_pause = self._next_pause, min(2 * self._next_pause, PAUSE_STARTS_MOST)
+            self._paused_for = group
 
     def kept_waiting(self, group: str) -> None:
-        """The buffer has gone back while it waited for a handler of this group."""
-        self._note(group, self._seconds.get(group, 2 * SLOW_SECONDS))
+        """The buffer has gone back while it waited for a handler of this group. All that run have outlasted it."""
+        for each in self._running:
+            self._note(each, self._seconds.get(each, 2 * SLOW_SECONDS))
         self.held_back(group)
 
     def _is_slow(self, group: str) -> bool:

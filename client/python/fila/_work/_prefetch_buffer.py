@@ -89,6 +89,10 @@ class PrefetchBuffer:
         self._trial_ends = math.inf
         return self._tasks.popleft()[0]
 
+    def sets_pace(self, group: str) -> bool:
+        """Whether a task that has just ended counts for handled(). Ask before `groups` hears of its end."""
+        return not self._is_automatic or not self.groups.trickles(group)
+
     def handled(self, handler_seconds: float, slot_seconds: float) -> None:
         """A task holds its slot for longer than its handler runs, because the worker's own work shares the GIL."""
         self._handler_seconds = _average(self._handler_seconds, handler_seconds)

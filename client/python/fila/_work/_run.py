@@ -206,7 +206,7 @@ class _Shift:
         self._info = worker_info("fila-python")
         self._name = worker_id()
         self._prefetch_buffer = PrefetchBuffer(worker)
-        self._slow_group = SlowGroup()
+        self._slow_group = SlowGroup(worker.concurrency)
         self._own_lease = None if isinstance(worker.lease, QueuesLease) else worker.lease
         self.lease = worker.lease  # its own, or that of the last delivery
         self._returning = 0  # calls that return tasks, which later tasks must not overtake
@@ -236,7 +236,7 @@ class _Shift:
                 if not wanted or not self._may_take():
                     await self._change()
                     continue
-                slow_group = None if prefetch else self._slow_group.at(_clock.now())
+                slow_group = None if prefetch else self._group_to_wait_beside()
                 if slow_group is not None:  # slots that become free meanwhile are left to the next dequeue
                     await self._settler.await_quick_acks(slow_group)
                 if self._may_take():
@@ -298,6 +298,10 @@ class _Shift:
     def _acks_can_wait(self) -> bool:
         """Not if that could leave a slot idle. A queue with a limit may deliver nothing until it has them."""
         return bool(self._prefetch_buffer) and not self.handlers.epilogues
+
+    def _group_to_wait_beside(self) -> Optional[str]:
+        slow_group = self._slow_group.at(_clock.now())
+        return self._prefetch_buffer.groups.with_backlog() if slow_group is None else slow_group
 
     def _may_take(self) -> bool:
         has_room = len(self._jobs) < UNSETTLED_MOST and self._settler.keeps_up
@@ -418,6 +422,7 @@ class _Shift:
                 self._fail(error)
             else:
                 self._prefetch_buffer.groups.began(task.group)
+                self._slow_group.began(task.group, now)
                 self._start_job(self._finish(self._running[task], now))
         self._give_back(unbegun)
 
@@ -449,14 +454,15 @@ class _Shift:
             self._interrupt(task)
         del self._running[task]
         value, error = attempt.take_outcome()
+        sets_pace = self._prefetch_buffer.sets_pace(task.group)
         self._prefetch_buffer.groups.ended(task.group, None if value is UNBEGUN else attempt.seconds)
+        self._slow_group.ended(task.group, 0.0 if value is UNBEGUN else attempt.seconds, _clock.now())
         if value is UNBEGUN:
             self._give_back([task])
             return self._begin(_clock.now())
-        self._slow_group.ended(task.group, attempt.seconds, _clock.now())
         if keeps_place(task):
             self.handlers.epilogues.add(attempt)
-        else:
+        elif sets_pace:
             self._prefetch_buffer.handled(attempt.seconds, _clock.now() - began)
         if isinstance(error, Later) and error.whole_group and task.group:
             self._holding_groups.add(task)
@@ -469,7 +475,7 @@ class _Shift:
                 await self._settler.settle(task, self._settlement(task, value, error), attempt.seconds < SLOW_SECONDS)
             if task._epilogue:
                 self._held.pop(task, None)
-                if keeps_place(task):  # so the wait for the node counts as work
+                if keeps_place(task) and sets_pace:  # so the wait for the node counts as work
                     self._prefetch_buffer.handled(_clock.now() - began, _clock.now() - began)
                 await self.handlers.run_epilogue(attempt, error)
                 self._begin(_clock.now())

@@ -30,6 +30,8 @@ export declare class Reserve {
     add({ tasks, claims }: Batch, { count, prefetch }: Wanted, since: number): void;
     /** For a free slot. If the keeper has taken that task back, the rest must follow. */
     next(now: number): Waiting | undefined;
+    /** Whether a task that has just ended counts for finished(). Ask before `groups` hears of its end. */
+    setsPace(group: string): boolean;
     /** One of so many overlapping handlers has ended after this time. Quick ones that run alone may have had the thread to themselves. */
     finished(time: number, running: number): void;
     /** Takes these tasks out, and returns the lease tokens of those that the keeper has not taken back. */

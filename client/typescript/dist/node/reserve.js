@@ -76,6 +76,10 @@ class Reserve {
             first.until = -Infinity;
         return undefined;
     }
+    /** Whether a task that has just ended counts for finished(). Ask before `groups` hears of its end. */
+    setsPace(group) {
+        return this.prefetch !== undefined || !this.groups.trickles(group);
+    }
     /** One of so many overlapping handlers has ended after this time. Quick ones that run alone may have had the thread to themselves. */
     finished(time, running) {
         const perTask = time > QUICK ? time : time * this.slots / running;

@@ -5,21 +5,42 @@
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.SlowGroup = void 0;
 const group_speeds_js_1 = require("./group_speeds.js");
-/** The group of two slow tasks in a row, for twice as long as the second took. Tasks without one have the group "". */
+const LINGER = 1000;
+/** The group of two slow tasks in a row, until none of its tasks has run for LINGER. Tasks without one have the group "". */
 class SlowGroup {
-    constructor() {
-        this.group = "";
-        this.until = -Infinity;
+    constructor(slots) {
+        this.running = new Map();
+        this.until = -Infinity; // unless one of its tasks runs
+        this.hasSlotsToShare = slots > 1;
+    }
+    began(group, now) {
+        this.forgetIfGone(now);
+        this.running.set(group, (this.running.get(group) ?? 0) + 1);
     }
     ended(group, time, now) {
-        if (time < group_speeds_js_1.SLOW)
-            return;
-        if (group === this.last)
-            [this.group, this.until] = [group, now + 2 * time];
-        this.last = group;
+        const left = (this.running.get(group) ?? 0) - 1;
+        if (left > 0)
+            this.running.set(group, left);
+        else
+            this.running.delete(group);
+        if (time >= group_speeds_js_1.SLOW && this.hasSlotsToShare) {
+            if (group === this.last)
+                this.group = group;
+            this.last = group;
+        }
+        if (group === this.group)
+            this.until = now + LINGER;
     }
     at(now) {
-        return now < this.until ? this.group : undefined;
+        this.forgetIfGone(now);
+        return this.group;
+    }
+    forgetIfGone(now) {
+        if (this.group === undefined || now < this.until || this.running.has(this.group))
+            return;
+        if (this.last === this.group)
+            this.last = undefined;
+        this.group = undefined;
     }
 }
 exports.SlowGroup = SlowGroup;

@@ -40,7 +40,6 @@ class Worker {
         this.client = client;
         this.handler = handler;
         this.options = options;
-        this.slowGroup = new slow_group_js_1.SlowGroup();
         this.running = new Map(); // by lease token; each holds a place
         this.timers = {};
         this.context = new node_async_hooks_1.AsyncResource("FilaWorker"); // of the call of work()
@@ -61,6 +60,7 @@ class Worker {
         this.refuseRivals(name);
         const { concurrency = 1, lease, prefetch, stuck = 30000, backoff, signal } = this.options;
         [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new reserve_js_1.Reserve(prefetch, concurrency)];
+        this.slowGroup = new slow_group_js_1.SlowGroup(concurrency);
         const { logger, warnOnce, timeout } = client.calls;
         this.surroundings = {
             queue: name, format, calls: client.calls, logger, warnOnce, backoff,
@@ -205,7 +205,7 @@ class Worker {
         if (!wanted.count)
             return;
         this.taking = { ...wanted, isAwaited };
-        const slowGroup = wanted.prefetch ? undefined : this.slowGroup.at((0, timers_js_1.now)());
+        const slowGroup = wanted.prefetch ? undefined : this.slowGroup.at((0, timers_js_1.now)()) ?? this.reserve.groups.withBacklog();
         this.send({ kind: "take", ...wanted, slowGroup, answered: isAwaited ? (0, keeper_messages_js_1.sharedCells)(1) : undefined });
     }
     /** A handler that does not wait for anything is settled before the next begins, because that one may block. */
@@ -250,6 +250,7 @@ class Worker {
         const running = { attempt, token, began: (0, timers_js_1.now)(), finishedBefore: this.finished, state: "running" };
         this.running.set(token, running);
         this.reserve.groups.began(attempt.group);
+        this.slowGroup.began(attempt.group, running.began);
         this.owesStart = false;
         const limit = leased.time_limit && (0, encoding_js_1.millisecondsIn)(leased.time_limit);
         if (limit && limit < 2 ** 31) {
@@ -274,6 +275,7 @@ class Worker {
         (0, timers_js_1.cancel)(running.timer);
         this.running.delete(running.token);
         const group = running.attempt.group, ended = (0, timers_js_1.now)(), time = ended - running.began;
+        const setsPace = this.reserve.setsPace(group);
         this.reserve.groups.ended(group, time);
         this.slowGroup.ended(group, time, ended);
         this.schedule();
@@ -285,7 +287,8 @@ class Worker {
             this.settle(outcome);
         }
         const together = Math.min(this.running.size + ++this.finished - running.finishedBefore, this.concurrency);
-        this.reserve.finished((0, timers_js_1.now)() - running.began, together); // last, because settling can take longer than a handler
+        if (setsPace)
+            this.reserve.finished((0, timers_js_1.now)() - running.began, together); // last, because settling can take longer than a handler
     }
     /** The cluster has ended the attempt, and counted it. Its handler keeps its place until it returns. */
     interrupt(token, why) {

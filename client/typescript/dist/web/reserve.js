@@ -58,6 +58,9 @@ export class Reserve {
             first.until = -Infinity;
         return undefined;
     }
+    setsPace(group) {
+        return this.prefetch !== undefined || !this.groups.trickles(group);
+    }
     finished(time, running) {
         const perTask = time > QUICK ? time : time * this.slots / running;
         this.perTask = this.perTask === undefined ? perTask : this.perTask + (perTask - this.perTask) / 16;

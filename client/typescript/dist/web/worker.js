@@ -33,7 +33,6 @@ export class Worker {
         this.client = client;
         this.handler = handler;
         this.options = options;
-        this.slowGroup = new SlowGroup();
         this.running = new Map();
         this.timers = {};
         this.context = new AsyncResource("FilaWorker");
@@ -53,6 +52,7 @@ export class Worker {
         this.refuseRivals(name);
         const { concurrency = 1, lease, prefetch, stuck = 30000, backoff, signal } = this.options;
         [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(prefetch, concurrency)];
+        this.slowGroup = new SlowGroup(concurrency);
         const { logger, warnOnce, timeout } = client.calls;
         this.surroundings = {
             queue: name, format, calls: client.calls, logger, warnOnce, backoff,
@@ -188,7 +188,7 @@ export class Worker {
         if (!wanted.count)
             return;
         this.taking = { ...wanted, isAwaited };
-        const slowGroup = wanted.prefetch ? undefined : this.slowGroup.at(now());
+        const slowGroup = wanted.prefetch ? undefined : this.slowGroup.at(now()) ?? this.reserve.groups.withBacklog();
         this.send({ kind: "take", ...wanted, slowGroup, answered: isAwaited ? sharedCells(1) : undefined });
     }
     async beginSome() {
@@ -230,6 +230,7 @@ export class Worker {
         const running = { attempt, token, began: now(), finishedBefore: this.finished, state: "running" };
         this.running.set(token, running);
         this.reserve.groups.began(attempt.group);
+        this.slowGroup.began(attempt.group, running.began);
         this.owesStart = false;
         const limit = leased.time_limit && millisecondsIn(leased.time_limit);
         if (limit && limit < 2 ** 31) {
@@ -253,6 +254,7 @@ export class Worker {
         cancel(running.timer);
         this.running.delete(running.token);
         const group = running.attempt.group, ended = now(), time = ended - running.began;
+        const setsPace = this.reserve.setsPace(group);
         this.reserve.groups.ended(group, time);
         this.slowGroup.ended(group, time, ended);
         this.schedule();
@@ -264,7 +266,8 @@ export class Worker {
             this.settle(outcome);
         }
         const together = Math.min(this.running.size + ++this.finished - running.finishedBefore, this.concurrency);
-        this.reserve.finished(now() - running.began, together);
+        if (setsPace)
+            this.reserve.finished(now() - running.began, together);
     }
     interrupt(token, why) {
         this.settle({ kind: "drop", token });
