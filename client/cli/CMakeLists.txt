@@ -15,10 +15,11 @@ fila_layer(NAME fila_cli
     post/task_poster.cc post/webhook.cc
     queues/caller_trace.cc queues/dlq.cc queues/eager_sender.cc queues/enqueue.cc queues/group.cc
     queues/line_reader.cc queues/queue.cc
-    queues/queue_change.cc queues/schedule.cc queues/set.cc queues/setting_notes.cc queues/task.cc queues/tasks.cc
+    queues/queue_change.cc queues/schedule.cc queues/setting_notes.cc queues/task.cc queues/tasks.cc
     queues/worker.cc queues/task_choice.cc queues/import.cc queues/json_objects.cc queues/saved_task.cc
     queues/failure.cc queues/leftovers.cc queues/notes.cc queues/queue_keys.cc queues/setting_key.cc
     queues/indented_json.cc queues/await_result.cc
+    sets/members.cc sets/set.cc
     settings/apply.cc settings/cluster_settings.cc settings/export.cc settings/keys.cc settings/settings_file.cc
     settings/staying.cc
     work/left_behind.cc work/output_guard.cc work/parallel_printer.cc work/task_json.cc work/task_printer.cc

@@ -26,6 +26,8 @@
 #include "client/cpp/work/dequeue_call.h"
 #include "common/base/uuid.h"
 #include "common/proto/proto_time.h"
+#include "fila/pages.h"
+#include "fila/set_members.h"
 #include "grpc/health/v1/health.grpc.pb.h"
 
 namespace fila::client {
@@ -120,6 +122,18 @@ absl::StatusOr<Response> ChangeMembers(const Parts& parts, Start<Request, Respon
     }
   }
   return MakeAs(core, {.timeout = left()}, start, std::move(request));
+}
+
+// Makes the call for each page of a set's members, until `take` returns false.
+template <typename Request, typename Response, typename Take>
+absl::Status MakeForMembers(const Parts& parts, Effect effect, Start<Request, Response> start, const std::string& set,
+                            Request request, const Take& take) {
+  request.set_name(set);
+  while (true) {
+    const absl::StatusOr<Response> page = Make(parts, effect, start, request);
+    if (!page.ok() || !take(*page) || page->next_page_token().empty()) return page.status();
+    request.set_page_token(page->next_page_token());
+  }
 }
 
 // Makes the batch safe to retry.
@@ -416,6 +430,36 @@ absl::StatusOr<v1::GetSetResponse> Client::GetSet(v1::GetSetRequest request) {
 
 absl::StatusOr<v1::ListSetsResponse> Client::ListSets(v1::ListSetsRequest request) {
   return Make(parts(), Effect::kRead, StartListSets, std::move(request));
+}
+
+absl::Status SetMembers::List(v1::ListSetMembersRequest request,
+                              const std::function<bool(const v1::SetMember&)>& visit) const {
+  if (request.page_size() == 0) request.set_page_size(kPageSize);
+  return MakeForMembers(client_.parts(), Effect::kRead, StartListSetMembers, set_, std::move(request),
+                        [&visit](const auto& page) { return std::ranges::all_of(page.members(), std::cref(visit)); });
+}
+
+absl::StatusOr<v1::CancelSetMembersResponse> SetMembers::Cancel() const {
+  v1::CancelSetMembersResponse sum;
+  const auto add = [&sum](const auto& page) {
+    sum.set_cancelled(sum.cancelled() + page.cancelled());
+    sum.set_spared(sum.spared() + page.spared());
+    return true;
+  };
+  absl::Status status = MakeForMembers(client_.parts(), Effect::kWrite, StartCancelSetMembers, set_, {}, add);
+  if (!status.ok()) return status;
+  return sum;
+}
+
+absl::StatusOr<v1::RedriveSetMembersResponse> SetMembers::Redrive() const {
+  v1::RedriveSetMembersResponse sum;
+  const auto add = [&sum](const auto& page) {
+    sum.set_redriven(sum.redriven() + page.redriven());
+    return true;
+  };
+  absl::Status status = MakeForMembers(client_.parts(), Effect::kWrite, StartRedriveSetMembers, set_, {}, add);
+  if (!status.ok()) return status;
+  return sum;
 }
 
 absl::StatusOr<v1::ListWorkersResponse> Client::ListWorkers(v1::ListWorkersRequest request) {

@@ -31,6 +31,8 @@ inline constexpr Feature kGroupWeights = {
     .level = 6, .name = "Weights of groups", .since = "0.7.0", .apply_version = 10};
 inline constexpr Feature kFullGroups = {
     .level = 6, .name = "Limits on the tasks of groups", .since = "0.7.0", .apply_version = 10};
+inline constexpr Feature kSetMembers = {
+    .level = 6, .name = "Lists of members and the new options of sets", .since = "0.7.0", .apply_version = 10};
 
 // The member with the lowest level, as last reported.
 struct OldestMember {

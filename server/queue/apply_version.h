@@ -45,7 +45,8 @@ namespace fila::queue {
 //    from the first due time; one task of a key is leased at a time, and a newer one replaces its dead letter; a batch
 //    can spare leases; tasks have a webhook id; a lease can forbid a retry; dead letters don't count towards max_tasks;
 //    each lease of a nack can have its own reason and stack trace; groups share the workers by their weights, count
-//    their failed tasks, and can be full; a task that has saved a new checkpoint resumes.
+//    their failed tasks, and can be full; a task that has saved a new checkpoint resumes; new sets list their members,
+//    keep their results, share tasks, and can require success.
 inline constexpr uint32_t kApplyVersion = 10;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
@@ -124,6 +125,7 @@ inline constexpr uint32_t kApplyVersionOfShares = 10;
 inline constexpr uint32_t kApplyVersionOfGroupFailures = 10;
 inline constexpr uint32_t kApplyVersionOfFullGroups = 10;
 inline constexpr uint32_t kApplyVersionOfResuming = 10;
+inline constexpr uint32_t kApplyVersionOfSetMembers = 10;
 // No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.
 inline constexpr uint32_t kApplyVersionKept = 5;
 constexpr uint8_t FormatOfKeptVersion(uint32_t version) { return static_cast<uint8_t>(version + 1); }

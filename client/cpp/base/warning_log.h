@@ -40,7 +40,8 @@ class WarningLog {
       Read(response.receipt());
     } else if constexpr (std::is_same_v<Response, v1::CreateScheduleResponse>) {
       if (response.has_warning()) Write("schedule", request.schedule().name(), response.warning());
-    } else if constexpr (std::is_same_v<Response, v1::OpenSetResponse>) {
+    } else if constexpr (std::is_same_v<Response, v1::OpenSetResponse> ||
+                         std::is_same_v<Response, v1::CloseSetResponse>) {
       if (response.has_warning()) Write("set", request.name(), response.warning());
     }
   }

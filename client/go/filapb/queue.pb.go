@@ -260,8 +260,8 @@ type NewTask struct {
 	// queue's time_limit.
 	TimeLimit *durationpb.Duration `protobuf:"bytes,9,opt,name=time_limit,json=timeLimit,proto3" json:"time_limit,omitempty"`
 	// Makes the task a member of this set (SetService). If there is no such set, or it has finished, the task gets
-	// FAILED_PRECONDITION (SET_NOT_OPEN). A duplicate never joins: if its first task still has to run and is no member,
-	// its receipt has the warning ID_OUTSIDE_SET.
+	// FAILED_PRECONDITION (SET_NOT_OPEN). For a duplicate, its first task joins, even if that is in another set too or
+	// is already done.
 	Set string `protobuf:"bytes,10,opt,name=set,proto3" json:"set,omitempty"`
 	// The W3C trace context of the caller, for the worker (docs/guide/tracing.md). A repeat can have another one; the
 	// task keeps the first. Not allowed in a schedule.
@@ -1662,7 +1662,7 @@ type LeaseRef struct {
 	// The token from LeasedTask.
 	LeaseToken uint64 `protobuf:"varint,2,opt,name=lease_token,json=leaseToken,proto3" json:"lease_token,omitempty"`
 	// Only for tasks that are done: what the worker produced, up to 64 KiB. WaitTask returns it for as long as the task's
-	// id is remembered, or the history keeps it. A larger one is dropped, and result_problem says so.
+	// id is remembered, or a set or the history keeps it. A larger one is dropped, and result_problem says so.
 	Result []byte `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`
 	// Only for tasks that are done: why the result is missing or incomplete. The first 256 bytes are kept.
 	ResultProblem string `protobuf:"bytes,4,opt,name=result_problem,json=resultProblem,proto3" json:"result_problem,omitempty"`

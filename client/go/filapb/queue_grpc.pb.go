@@ -104,7 +104,7 @@ type QueueServiceClient interface {
 	// permission `enqueue` for the queues of the follow-ups.
 	CompleteAndEnqueue(ctx context.Context, in *CompleteAndEnqueueRequest, opts ...grpc.CallOption) (*CompleteAndEnqueueResponse, error)
 	// Waits until a task has ended, and returns its result. The caller needs the permission `enqueue` for the queue.
-	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
+	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window, and no set keeps it.
 	// For a caller who also has `status` or `admin`, it looks into the queue's history too.
 	WaitTask(ctx context.Context, in *WaitTaskRequest, opts ...grpc.CallOption) (*WaitTaskResponse, error)
 	// Returns tasks to the queue, by default after its backoff. Returns one status per lease, in order. If this was the last
@@ -312,7 +312,7 @@ type QueueServiceServer interface {
 	// permission `enqueue` for the queues of the follow-ups.
 	CompleteAndEnqueue(context.Context, *CompleteAndEnqueueRequest) (*CompleteAndEnqueueResponse, error)
 	// Waits until a task has ended, and returns its result. The caller needs the permission `enqueue` for the queue.
-	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
+	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window, and no set keeps it.
 	// For a caller who also has `status` or `admin`, it looks into the queue's history too.
 	WaitTask(context.Context, *WaitTaskRequest) (*WaitTaskResponse, error)
 	// Returns tasks to the queue, by default after its backoff. Returns one status per lease, in order. If this was the last

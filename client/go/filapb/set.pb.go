@@ -36,6 +36,9 @@ const (
 	SetState_SET_STATE_CLOSED SetState = 2
 	// Its follow-up task was added.
 	SetState_SET_STATE_FINISHED SetState = 3
+	// It has require_success, and is closed. No member is pending, but some have failed. It goes on when they are redriven
+	// or added again.
+	SetState_SET_STATE_FAILED SetState = 4
 )
 
 // Enum value maps for SetState.
@@ -45,12 +48,14 @@ var (
 		1: "SET_STATE_OPEN",
 		2: "SET_STATE_CLOSED",
 		3: "SET_STATE_FINISHED",
+		4: "SET_STATE_FAILED",
 	}
 	SetState_value = map[string]int32{
 		"SET_STATE_UNSPECIFIED": 0,
 		"SET_STATE_OPEN":        1,
 		"SET_STATE_CLOSED":      2,
 		"SET_STATE_FINISHED":    3,
+		"SET_STATE_FAILED":      4,
 	}
 )
 
@@ -81,12 +86,74 @@ func (SetState) EnumDescriptor() ([]byte, []int) {
 	return file_fila_v1_set_proto_rawDescGZIP(), []int{0}
 }
 
-// A set with its counts. Each member counts once, when it first ends, unless the set has count_redriven.
+// What has become of a member. Unlike the counts, it also follows the task after the set has finished.
+type SetMemberState int32
+
+const (
+	// Never sent.
+	SetMemberState_SET_MEMBER_STATE_UNSPECIFIED SetMemberState = 0
+	// It waits or runs.
+	SetMemberState_SET_MEMBER_STATE_PENDING SetMemberState = 1
+	// A worker has done it.
+	SetMemberState_SET_MEMBER_STATE_DONE SetMemberState = 2
+	// It is a dead letter, and counts as failed.
+	SetMemberState_SET_MEMBER_STATE_DEAD SetMemberState = 3
+	// It was cancelled, replaced, purged or dropped, and counts as failed.
+	SetMemberState_SET_MEMBER_STATE_CANCELLED SetMemberState = 4
+)
+
+// Enum value maps for SetMemberState.
+var (
+	SetMemberState_name = map[int32]string{
+		0: "SET_MEMBER_STATE_UNSPECIFIED",
+		1: "SET_MEMBER_STATE_PENDING",
+		2: "SET_MEMBER_STATE_DONE",
+		3: "SET_MEMBER_STATE_DEAD",
+		4: "SET_MEMBER_STATE_CANCELLED",
+	}
+	SetMemberState_value = map[string]int32{
+		"SET_MEMBER_STATE_UNSPECIFIED": 0,
+		"SET_MEMBER_STATE_PENDING":     1,
+		"SET_MEMBER_STATE_DONE":        2,
+		"SET_MEMBER_STATE_DEAD":        3,
+		"SET_MEMBER_STATE_CANCELLED":   4,
+	}
+)
+
+func (x SetMemberState) Enum() *SetMemberState {
+	p := new(SetMemberState)
+	*p = x
+	return p
+}
+
+func (x SetMemberState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (SetMemberState) Descriptor() protoreflect.EnumDescriptor {
+	return file_fila_v1_set_proto_enumTypes[1].Descriptor()
+}
+
+func (SetMemberState) Type() protoreflect.EnumType {
+	return &file_fila_v1_set_proto_enumTypes[1]
+}
+
+func (x SetMemberState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use SetMemberState.Descriptor instead.
+func (SetMemberState) EnumDescriptor() ([]byte, []int) {
+	return file_fila_v1_set_proto_rawDescGZIP(), []int{1}
+}
+
+// A set with its counts. A failed member that runs again is pending again. The counts are final once the set has
+// finished.
 type TaskSet struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its name.
+	// Its name. If a newer set has taken that: the id of its follow-up task.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Open, closed or finished.
+	// How far it is.
 	State SetState `protobuf:"varint,2,opt,name=state,proto3,enum=fila.v1.SetState" json:"state,omitempty"`
 	// Members that have not ended.
 	Pending uint64 `protobuf:"varint,3,opt,name=pending,proto3" json:"pending,omitempty"`
@@ -102,8 +169,12 @@ type TaskSet struct {
 	AbandonAfter *durationpb.Duration `protobuf:"bytes,8,opt,name=abandon_after,json=abandonAfter,proto3" json:"abandon_after,omitempty"`
 	// The set that its follow-up task is a member of; empty if there is none.
 	Parent string `protobuf:"bytes,9,opt,name=parent,proto3" json:"parent,omitempty"`
-	// As in OpenSetRequest.
+	// A redriven member is pending again. True unless the set was opened before version 0.7.0.
 	CountRedriven bool `protobuf:"varint,10,opt,name=count_redriven,json=countRedriven,proto3" json:"count_redriven,omitempty"`
+	// As in OpenSetRequest, or inherited from its parent.
+	RequireSuccess bool `protobuf:"varint,11,opt,name=require_success,json=requireSuccess,proto3" json:"require_success,omitempty"`
+	// As in OpenSetRequest.
+	FromOutbox    bool `protobuf:"varint,12,opt,name=from_outbox,json=fromOutbox,proto3" json:"from_outbox,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -208,6 +279,20 @@ func (x *TaskSet) GetCountRedriven() bool {
 	return false
 }
 
+func (x *TaskSet) GetRequireSuccess() bool {
+	if x != nil {
+		return x.RequireSuccess
+	}
+	return false
+}
+
+func (x *TaskSet) GetFromOutbox() bool {
+	if x != nil {
+		return x.FromOutbox
+	}
+	return false
+}
+
 // Opens a set.
 type OpenSetRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -226,8 +311,12 @@ type OpenSetRequest struct {
 	// task is never added: 1s to 366 days. 0 or absent: 7 days. This time does not run while a set inside it is
 	// unfinished.
 	AbandonAfter *durationpb.Duration `protobuf:"bytes,4,opt,name=abandon_after,json=abandonAfter,proto3" json:"abandon_after,omitempty"`
-	// A dead member that is redriven before the set has finished is pending again, and no longer counts as failed.
+	// Matters only while the cluster has a node before version 0.7.0. After that, redriven members always count again.
 	CountRedriven bool `protobuf:"varint,5,opt,name=count_redriven,json=countRedriven,proto3" json:"count_redriven,omitempty"`
+	// Add the follow-up task only once all members are done. The sets inside this one inherit that.
+	RequireSuccess bool `protobuf:"varint,6,opt,name=require_success,json=requireSuccess,proto3" json:"require_success,omitempty"`
+	// Set by `fila outbox run`: the members and the close come through an outbox too.
+	FromOutbox    bool `protobuf:"varint,7,opt,name=from_outbox,json=fromOutbox,proto3" json:"from_outbox,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -297,6 +386,20 @@ func (x *OpenSetRequest) GetCountRedriven() bool {
 	return false
 }
 
+func (x *OpenSetRequest) GetRequireSuccess() bool {
+	if x != nil {
+		return x.RequireSuccess
+	}
+	return false
+}
+
+func (x *OpenSetRequest) GetFromOutbox() bool {
+	if x != nil {
+		return x.FromOutbox
+	}
+	return false
+}
+
 // Answers OpenSet.
 type OpenSetResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -304,7 +407,7 @@ type OpenSetResponse struct {
 	Set *TaskSet `protobuf:"bytes,1,opt,name=set,proto3" json:"set,omitempty"`
 	// The log index that this response reflects.
 	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
-	// Only if the follow-up task will not run as this call asked.
+	// Only if the follow-up task will not run as this call asked, as when the set has already finished.
 	Warning       *TaskWarning `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -365,7 +468,11 @@ func (x *OpenSetResponse) GetWarning() *TaskWarning {
 type CloseSetRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its name.
-	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Drop its require_success, so that it finishes although members have failed.
+	AcceptFailures bool `protobuf:"varint,2,opt,name=accept_failures,json=acceptFailures,proto3" json:"accept_failures,omitempty"`
+	// Close it even if it has from_outbox.
+	Force         bool `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -407,13 +514,29 @@ func (x *CloseSetRequest) GetName() string {
 	return ""
 }
 
+func (x *CloseSetRequest) GetAcceptFailures() bool {
+	if x != nil {
+		return x.AcceptFailures
+	}
+	return false
+}
+
+func (x *CloseSetRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
 // Answers CloseSet.
 type CloseSetResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The set.
 	Set *TaskSet `protobuf:"bytes,1,opt,name=set,proto3" json:"set,omitempty"`
 	// The log index that this response reflects.
-	Index         uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	// Only if the set has finished without any member.
+	Warning       *TaskWarning `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -460,6 +583,13 @@ func (x *CloseSetResponse) GetIndex() uint64 {
 		return x.Index
 	}
 	return 0
+}
+
+func (x *CloseSetResponse) GetWarning() *TaskWarning {
+	if x != nil {
+		return x.Warning
+	}
+	return nil
 }
 
 // Asks for one set.
@@ -792,11 +922,486 @@ func (x *DeleteSetResponse) GetIndex() uint64 {
 	return 0
 }
 
+// A task of a set.
+type SetMember struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its queue.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// Its id.
+	TaskId string `protobuf:"bytes,2,opt,name=task_id,json=taskId,proto3" json:"task_id,omitempty"`
+	// What has become of it.
+	State SetMemberState `protobuf:"varint,3,opt,name=state,proto3,enum=fila.v1.SetMemberState" json:"state,omitempty"`
+	// If it is done, and the request has with_results: what its worker produced.
+	Result []byte `protobuf:"bytes,4,opt,name=result,proto3" json:"result,omitempty"`
+	// As in WaitTaskResponse.
+	ResultProblem string `protobuf:"bytes,5,opt,name=result_problem,json=resultProblem,proto3" json:"result_problem,omitempty"`
+	// If it is the follow-up task of a set inside this one: that set's name. The task exists once that set has finished.
+	InnerSet      string `protobuf:"bytes,6,opt,name=inner_set,json=innerSet,proto3" json:"inner_set,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetMember) Reset() {
+	*x = SetMember{}
+	mi := &file_fila_v1_set_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetMember) ProtoMessage() {}
+
+func (x *SetMember) ProtoReflect() protoreflect.Message {
+	mi := &file_fila_v1_set_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetMember.ProtoReflect.Descriptor instead.
+func (*SetMember) Descriptor() ([]byte, []int) {
+	return file_fila_v1_set_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *SetMember) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *SetMember) GetTaskId() string {
+	if x != nil {
+		return x.TaskId
+	}
+	return ""
+}
+
+func (x *SetMember) GetState() SetMemberState {
+	if x != nil {
+		return x.State
+	}
+	return SetMemberState_SET_MEMBER_STATE_UNSPECIFIED
+}
+
+func (x *SetMember) GetResult() []byte {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *SetMember) GetResultProblem() string {
+	if x != nil {
+		return x.ResultProblem
+	}
+	return ""
+}
+
+func (x *SetMember) GetInnerSet() string {
+	if x != nil {
+		return x.InnerSet
+	}
+	return ""
+}
+
+// Asks for a page of a set's members.
+type ListSetMembersRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The set's name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Only members in these states. Empty: all.
+	States []SetMemberState `protobuf:"varint,2,rep,packed,name=states,proto3,enum=fila.v1.SetMemberState" json:"states,omitempty"`
+	// Send the results too.
+	WithResults bool `protobuf:"varint,3,opt,name=with_results,json=withResults,proto3" json:"with_results,omitempty"`
+	// 1-1,000; 0 means 100.
+	PageSize uint32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// Empty, or the next_page_token of the previous response.
+	PageToken string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// Default: linearizable.
+	Consistency   ReadConsistency `protobuf:"varint,6,opt,name=consistency,proto3,enum=fila.v1.ReadConsistency" json:"consistency,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListSetMembersRequest) Reset() {
+	*x = ListSetMembersRequest{}
+	mi := &file_fila_v1_set_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListSetMembersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListSetMembersRequest) ProtoMessage() {}
+
+func (x *ListSetMembersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_fila_v1_set_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListSetMembersRequest.ProtoReflect.Descriptor instead.
+func (*ListSetMembersRequest) Descriptor() ([]byte, []int) {
+	return file_fila_v1_set_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ListSetMembersRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ListSetMembersRequest) GetStates() []SetMemberState {
+	if x != nil {
+		return x.States
+	}
+	return nil
+}
+
+func (x *ListSetMembersRequest) GetWithResults() bool {
+	if x != nil {
+		return x.WithResults
+	}
+	return false
+}
+
+func (x *ListSetMembersRequest) GetPageSize() uint32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListSetMembersRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+func (x *ListSetMembersRequest) GetConsistency() ReadConsistency {
+	if x != nil {
+		return x.Consistency
+	}
+	return ReadConsistency_READ_CONSISTENCY_UNSPECIFIED
+}
+
+// A page of a set's members.
+type ListSetMembersResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The members.
+	Members []*SetMember `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
+	// Empty on the last page.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// The log index that this response reflects.
+	Index         uint64 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListSetMembersResponse) Reset() {
+	*x = ListSetMembersResponse{}
+	mi := &file_fila_v1_set_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListSetMembersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListSetMembersResponse) ProtoMessage() {}
+
+func (x *ListSetMembersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_fila_v1_set_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListSetMembersResponse.ProtoReflect.Descriptor instead.
+func (*ListSetMembersResponse) Descriptor() ([]byte, []int) {
+	return file_fila_v1_set_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ListSetMembersResponse) GetMembers() []*SetMember {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *ListSetMembersResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *ListSetMembersResponse) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+// Cancels a page of a set's pending members.
+type CancelSetMembersRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The set's name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Empty, or the next_page_token of the previous response.
+	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelSetMembersRequest) Reset() {
+	*x = CancelSetMembersRequest{}
+	mi := &file_fila_v1_set_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelSetMembersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelSetMembersRequest) ProtoMessage() {}
+
+func (x *CancelSetMembersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_fila_v1_set_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelSetMembersRequest.ProtoReflect.Descriptor instead.
+func (*CancelSetMembersRequest) Descriptor() ([]byte, []int) {
+	return file_fila_v1_set_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *CancelSetMembersRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CancelSetMembersRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// Answers CancelSetMembers.
+type CancelSetMembersResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many tasks this call has cancelled.
+	Cancelled uint64 `protobuf:"varint,1,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
+	// How many go on for another set or caller.
+	Spared uint64 `protobuf:"varint,2,opt,name=spared,proto3" json:"spared,omitempty"`
+	// Call again with it, until it is empty.
+	NextPageToken string `protobuf:"bytes,3,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelSetMembersResponse) Reset() {
+	*x = CancelSetMembersResponse{}
+	mi := &file_fila_v1_set_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelSetMembersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelSetMembersResponse) ProtoMessage() {}
+
+func (x *CancelSetMembersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_fila_v1_set_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelSetMembersResponse.ProtoReflect.Descriptor instead.
+func (*CancelSetMembersResponse) Descriptor() ([]byte, []int) {
+	return file_fila_v1_set_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *CancelSetMembersResponse) GetCancelled() uint64 {
+	if x != nil {
+		return x.Cancelled
+	}
+	return 0
+}
+
+func (x *CancelSetMembersResponse) GetSpared() uint64 {
+	if x != nil {
+		return x.Spared
+	}
+	return 0
+}
+
+func (x *CancelSetMembersResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+// Redrives a page of a set's dead members.
+type RedriveSetMembersRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The set's name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Empty, or the next_page_token of the previous response.
+	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RedriveSetMembersRequest) Reset() {
+	*x = RedriveSetMembersRequest{}
+	mi := &file_fila_v1_set_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RedriveSetMembersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RedriveSetMembersRequest) ProtoMessage() {}
+
+func (x *RedriveSetMembersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_fila_v1_set_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RedriveSetMembersRequest.ProtoReflect.Descriptor instead.
+func (*RedriveSetMembersRequest) Descriptor() ([]byte, []int) {
+	return file_fila_v1_set_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *RedriveSetMembersRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RedriveSetMembersRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// Answers RedriveSetMembers.
+type RedriveSetMembersResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many tasks this call has redriven.
+	Redriven uint64 `protobuf:"varint,1,opt,name=redriven,proto3" json:"redriven,omitempty"`
+	// Call again with it, until it is empty.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RedriveSetMembersResponse) Reset() {
+	*x = RedriveSetMembersResponse{}
+	mi := &file_fila_v1_set_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RedriveSetMembersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RedriveSetMembersResponse) ProtoMessage() {}
+
+func (x *RedriveSetMembersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_fila_v1_set_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RedriveSetMembersResponse.ProtoReflect.Descriptor instead.
+func (*RedriveSetMembersResponse) Descriptor() ([]byte, []int) {
+	return file_fila_v1_set_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *RedriveSetMembersResponse) GetRedriven() uint64 {
+	if x != nil {
+		return x.Redriven
+	}
+	return 0
+}
+
+func (x *RedriveSetMembersResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
 var File_fila_v1_set_proto protoreflect.FileDescriptor
 
 const file_fila_v1_set_proto_rawDesc = "" +
 	"\n" +
-	"\x11fila/v1/set.proto\x12\afila.v1\x1a\x13fila/v1/admin.proto\x1a\x13fila/v1/queue.proto\x1a\x1egoogle/protobuf/duration.proto\"\xba\x02\n" +
+	"\x11fila/v1/set.proto\x12\afila.v1\x1a\x13fila/v1/admin.proto\x1a\x13fila/v1/queue.proto\x1a\x1egoogle/protobuf/duration.proto\"\x84\x03\n" +
 	"\aTaskSet\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12'\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x11.fila.v1.SetStateR\x05state\x12\x18\n" +
@@ -808,22 +1413,31 @@ const file_fila_v1_set_proto_rawDesc = "" +
 	"\rabandon_after\x18\b \x01(\v2\x19.google.protobuf.DurationR\fabandonAfter\x12\x16\n" +
 	"\x06parent\x18\t \x01(\tR\x06parent\x12%\n" +
 	"\x0ecount_redriven\x18\n" +
-	" \x01(\bR\rcountRedriven\"\xc7\x01\n" +
+	" \x01(\bR\rcountRedriven\x12'\n" +
+	"\x0frequire_success\x18\v \x01(\bR\x0erequireSuccess\x12\x1f\n" +
+	"\vfrom_outbox\x18\f \x01(\bR\n" +
+	"fromOutbox\"\x91\x02\n" +
 	"\x0eOpenSetRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12$\n" +
 	"\x04task\x18\x03 \x01(\v2\x10.fila.v1.NewTaskR\x04task\x12>\n" +
 	"\rabandon_after\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\fabandonAfter\x12%\n" +
-	"\x0ecount_redriven\x18\x05 \x01(\bR\rcountRedriven\"{\n" +
+	"\x0ecount_redriven\x18\x05 \x01(\bR\rcountRedriven\x12'\n" +
+	"\x0frequire_success\x18\x06 \x01(\bR\x0erequireSuccess\x12\x1f\n" +
+	"\vfrom_outbox\x18\a \x01(\bR\n" +
+	"fromOutbox\"{\n" +
 	"\x0fOpenSetResponse\x12\"\n" +
 	"\x03set\x18\x01 \x01(\v2\x10.fila.v1.TaskSetR\x03set\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12.\n" +
-	"\awarning\x18\x03 \x01(\v2\x14.fila.v1.TaskWarningR\awarning\"%\n" +
+	"\awarning\x18\x03 \x01(\v2\x14.fila.v1.TaskWarningR\awarning\"d\n" +
 	"\x0fCloseSetRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"L\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12'\n" +
+	"\x0faccept_failures\x18\x02 \x01(\bR\x0eacceptFailures\x12\x14\n" +
+	"\x05force\x18\x03 \x01(\bR\x05force\"|\n" +
 	"\x10CloseSetResponse\x12\"\n" +
 	"\x03set\x18\x01 \x01(\v2\x10.fila.v1.TaskSetR\x03set\x12\x14\n" +
-	"\x05index\x18\x02 \x01(\x04R\x05index\"_\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\x12.\n" +
+	"\awarning\x18\x03 \x01(\v2\x14.fila.v1.TaskWarningR\awarning\"_\n" +
 	"\rGetSetRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12:\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x18.fila.v1.ReadConsistencyR\vconsistency\"J\n" +
@@ -842,19 +1456,63 @@ const file_fila_v1_set_proto_rawDesc = "" +
 	"\x10DeleteSetRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\")\n" +
 	"\x11DeleteSetResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index*g\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"\xc5\x01\n" +
+	"\tSetMember\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x17\n" +
+	"\atask_id\x18\x02 \x01(\tR\x06taskId\x12-\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x17.fila.v1.SetMemberStateR\x05state\x12\x16\n" +
+	"\x06result\x18\x04 \x01(\fR\x06result\x12%\n" +
+	"\x0eresult_problem\x18\x05 \x01(\tR\rresultProblem\x12\x1b\n" +
+	"\tinner_set\x18\x06 \x01(\tR\binnerSet\"\xf7\x01\n" +
+	"\x15ListSetMembersRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12/\n" +
+	"\x06states\x18\x02 \x03(\x0e2\x17.fila.v1.SetMemberStateR\x06states\x12!\n" +
+	"\fwith_results\x18\x03 \x01(\bR\vwithResults\x12\x1b\n" +
+	"\tpage_size\x18\x04 \x01(\rR\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x05 \x01(\tR\tpageToken\x12:\n" +
+	"\vconsistency\x18\x06 \x01(\x0e2\x18.fila.v1.ReadConsistencyR\vconsistency\"\x84\x01\n" +
+	"\x16ListSetMembersResponse\x12,\n" +
+	"\amembers\x18\x01 \x03(\v2\x12.fila.v1.SetMemberR\amembers\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x14\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\"L\n" +
+	"\x17CancelSetMembersRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\"x\n" +
+	"\x18CancelSetMembersResponse\x12\x1c\n" +
+	"\tcancelled\x18\x01 \x01(\x04R\tcancelled\x12\x16\n" +
+	"\x06spared\x18\x02 \x01(\x04R\x06spared\x12&\n" +
+	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"M\n" +
+	"\x18RedriveSetMembersRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\"_\n" +
+	"\x19RedriveSetMembersResponse\x12\x1a\n" +
+	"\bredriven\x18\x01 \x01(\x04R\bredriven\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken*}\n" +
 	"\bSetState\x12\x19\n" +
 	"\x15SET_STATE_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eSET_STATE_OPEN\x10\x01\x12\x14\n" +
 	"\x10SET_STATE_CLOSED\x10\x02\x12\x16\n" +
-	"\x12SET_STATE_FINISHED\x10\x032\xcb\x02\n" +
+	"\x12SET_STATE_FINISHED\x10\x03\x12\x14\n" +
+	"\x10SET_STATE_FAILED\x10\x04*\xa6\x01\n" +
+	"\x0eSetMemberState\x12 \n" +
+	"\x1cSET_MEMBER_STATE_UNSPECIFIED\x10\x00\x12\x1c\n" +
+	"\x18SET_MEMBER_STATE_PENDING\x10\x01\x12\x19\n" +
+	"\x15SET_MEMBER_STATE_DONE\x10\x02\x12\x19\n" +
+	"\x15SET_MEMBER_STATE_DEAD\x10\x03\x12\x1e\n" +
+	"\x1aSET_MEMBER_STATE_CANCELLED\x10\x042\xd3\x04\n" +
 	"\n" +
 	"SetService\x12<\n" +
 	"\aOpenSet\x12\x17.fila.v1.OpenSetRequest\x1a\x18.fila.v1.OpenSetResponse\x12?\n" +
 	"\bCloseSet\x12\x18.fila.v1.CloseSetRequest\x1a\x19.fila.v1.CloseSetResponse\x129\n" +
 	"\x06GetSet\x12\x16.fila.v1.GetSetRequest\x1a\x17.fila.v1.GetSetResponse\x12?\n" +
 	"\bListSets\x12\x18.fila.v1.ListSetsRequest\x1a\x19.fila.v1.ListSetsResponse\x12B\n" +
-	"\tDeleteSet\x12\x19.fila.v1.DeleteSetRequest\x1a\x1a.fila.v1.DeleteSetResponseb\x06proto3"
+	"\tDeleteSet\x12\x19.fila.v1.DeleteSetRequest\x1a\x1a.fila.v1.DeleteSetResponse\x12Q\n" +
+	"\x0eListSetMembers\x12\x1e.fila.v1.ListSetMembersRequest\x1a\x1f.fila.v1.ListSetMembersResponse\x12W\n" +
+	"\x10CancelSetMembers\x12 .fila.v1.CancelSetMembersRequest\x1a!.fila.v1.CancelSetMembersResponse\x12Z\n" +
+	"\x11RedriveSetMembers\x12!.fila.v1.RedriveSetMembersRequest\x1a\".fila.v1.RedriveSetMembersResponseb\x06proto3"
 
 var (
 	file_fila_v1_set_proto_rawDescOnce sync.Once
@@ -868,53 +1526,72 @@ func file_fila_v1_set_proto_rawDescGZIP() []byte {
 	return file_fila_v1_set_proto_rawDescData
 }
 
-var file_fila_v1_set_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fila_v1_set_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_fila_v1_set_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_fila_v1_set_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_fila_v1_set_proto_goTypes = []any{
-	(SetState)(0),               // 0: fila.v1.SetState
-	(*TaskSet)(nil),             // 1: fila.v1.TaskSet
-	(*OpenSetRequest)(nil),      // 2: fila.v1.OpenSetRequest
-	(*OpenSetResponse)(nil),     // 3: fila.v1.OpenSetResponse
-	(*CloseSetRequest)(nil),     // 4: fila.v1.CloseSetRequest
-	(*CloseSetResponse)(nil),    // 5: fila.v1.CloseSetResponse
-	(*GetSetRequest)(nil),       // 6: fila.v1.GetSetRequest
-	(*GetSetResponse)(nil),      // 7: fila.v1.GetSetResponse
-	(*ListSetsRequest)(nil),     // 8: fila.v1.ListSetsRequest
-	(*ListSetsResponse)(nil),    // 9: fila.v1.ListSetsResponse
-	(*DeleteSetRequest)(nil),    // 10: fila.v1.DeleteSetRequest
-	(*DeleteSetResponse)(nil),   // 11: fila.v1.DeleteSetResponse
-	(*durationpb.Duration)(nil), // 12: google.protobuf.Duration
-	(*NewTask)(nil),             // 13: fila.v1.NewTask
-	(*TaskWarning)(nil),         // 14: fila.v1.TaskWarning
-	(ReadConsistency)(0),        // 15: fila.v1.ReadConsistency
+	(SetState)(0),                     // 0: fila.v1.SetState
+	(SetMemberState)(0),               // 1: fila.v1.SetMemberState
+	(*TaskSet)(nil),                   // 2: fila.v1.TaskSet
+	(*OpenSetRequest)(nil),            // 3: fila.v1.OpenSetRequest
+	(*OpenSetResponse)(nil),           // 4: fila.v1.OpenSetResponse
+	(*CloseSetRequest)(nil),           // 5: fila.v1.CloseSetRequest
+	(*CloseSetResponse)(nil),          // 6: fila.v1.CloseSetResponse
+	(*GetSetRequest)(nil),             // 7: fila.v1.GetSetRequest
+	(*GetSetResponse)(nil),            // 8: fila.v1.GetSetResponse
+	(*ListSetsRequest)(nil),           // 9: fila.v1.ListSetsRequest
+	(*ListSetsResponse)(nil),          // 10: fila.v1.ListSetsResponse
+	(*DeleteSetRequest)(nil),          // 11: fila.v1.DeleteSetRequest
+	(*DeleteSetResponse)(nil),         // 12: fila.v1.DeleteSetResponse
+	(*SetMember)(nil),                 // 13: fila.v1.SetMember
+	(*ListSetMembersRequest)(nil),     // 14: fila.v1.ListSetMembersRequest
+	(*ListSetMembersResponse)(nil),    // 15: fila.v1.ListSetMembersResponse
+	(*CancelSetMembersRequest)(nil),   // 16: fila.v1.CancelSetMembersRequest
+	(*CancelSetMembersResponse)(nil),  // 17: fila.v1.CancelSetMembersResponse
+	(*RedriveSetMembersRequest)(nil),  // 18: fila.v1.RedriveSetMembersRequest
+	(*RedriveSetMembersResponse)(nil), // 19: fila.v1.RedriveSetMembersResponse
+	(*durationpb.Duration)(nil),       // 20: google.protobuf.Duration
+	(*NewTask)(nil),                   // 21: fila.v1.NewTask
+	(*TaskWarning)(nil),               // 22: fila.v1.TaskWarning
+	(ReadConsistency)(0),              // 23: fila.v1.ReadConsistency
 }
 var file_fila_v1_set_proto_depIdxs = []int32{
 	0,  // 0: fila.v1.TaskSet.state:type_name -> fila.v1.SetState
-	12, // 1: fila.v1.TaskSet.abandon_after:type_name -> google.protobuf.Duration
-	13, // 2: fila.v1.OpenSetRequest.task:type_name -> fila.v1.NewTask
-	12, // 3: fila.v1.OpenSetRequest.abandon_after:type_name -> google.protobuf.Duration
-	1,  // 4: fila.v1.OpenSetResponse.set:type_name -> fila.v1.TaskSet
-	14, // 5: fila.v1.OpenSetResponse.warning:type_name -> fila.v1.TaskWarning
-	1,  // 6: fila.v1.CloseSetResponse.set:type_name -> fila.v1.TaskSet
-	15, // 7: fila.v1.GetSetRequest.consistency:type_name -> fila.v1.ReadConsistency
-	1,  // 8: fila.v1.GetSetResponse.set:type_name -> fila.v1.TaskSet
-	15, // 9: fila.v1.ListSetsRequest.consistency:type_name -> fila.v1.ReadConsistency
-	1,  // 10: fila.v1.ListSetsResponse.sets:type_name -> fila.v1.TaskSet
-	2,  // 11: fila.v1.SetService.OpenSet:input_type -> fila.v1.OpenSetRequest
-	4,  // 12: fila.v1.SetService.CloseSet:input_type -> fila.v1.CloseSetRequest
-	6,  // 13: fila.v1.SetService.GetSet:input_type -> fila.v1.GetSetRequest
-	8,  // 14: fila.v1.SetService.ListSets:input_type -> fila.v1.ListSetsRequest
-	10, // 15: fila.v1.SetService.DeleteSet:input_type -> fila.v1.DeleteSetRequest
-	3,  // 16: fila.v1.SetService.OpenSet:output_type -> fila.v1.OpenSetResponse
-	5,  // 17: fila.v1.SetService.CloseSet:output_type -> fila.v1.CloseSetResponse
-	7,  // 18: fila.v1.SetService.GetSet:output_type -> fila.v1.GetSetResponse
-	9,  // 19: fila.v1.SetService.ListSets:output_type -> fila.v1.ListSetsResponse
-	11, // 20: fila.v1.SetService.DeleteSet:output_type -> fila.v1.DeleteSetResponse
-	16, // [16:21] is the sub-list for method output_type
-	11, // [11:16] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	20, // 1: fila.v1.TaskSet.abandon_after:type_name -> google.protobuf.Duration
+	21, // 2: fila.v1.OpenSetRequest.task:type_name -> fila.v1.NewTask
+	20, // 3: fila.v1.OpenSetRequest.abandon_after:type_name -> google.protobuf.Duration
+	2,  // 4: fila.v1.OpenSetResponse.set:type_name -> fila.v1.TaskSet
+	22, // 5: fila.v1.OpenSetResponse.warning:type_name -> fila.v1.TaskWarning
+	2,  // 6: fila.v1.CloseSetResponse.set:type_name -> fila.v1.TaskSet
+	22, // 7: fila.v1.CloseSetResponse.warning:type_name -> fila.v1.TaskWarning
+	23, // 8: fila.v1.GetSetRequest.consistency:type_name -> fila.v1.ReadConsistency
+	2,  // 9: fila.v1.GetSetResponse.set:type_name -> fila.v1.TaskSet
+	23, // 10: fila.v1.ListSetsRequest.consistency:type_name -> fila.v1.ReadConsistency
+	2,  // 11: fila.v1.ListSetsResponse.sets:type_name -> fila.v1.TaskSet
+	1,  // 12: fila.v1.SetMember.state:type_name -> fila.v1.SetMemberState
+	1,  // 13: fila.v1.ListSetMembersRequest.states:type_name -> fila.v1.SetMemberState
+	23, // 14: fila.v1.ListSetMembersRequest.consistency:type_name -> fila.v1.ReadConsistency
+	13, // 15: fila.v1.ListSetMembersResponse.members:type_name -> fila.v1.SetMember
+	3,  // 16: fila.v1.SetService.OpenSet:input_type -> fila.v1.OpenSetRequest
+	5,  // 17: fila.v1.SetService.CloseSet:input_type -> fila.v1.CloseSetRequest
+	7,  // 18: fila.v1.SetService.GetSet:input_type -> fila.v1.GetSetRequest
+	9,  // 19: fila.v1.SetService.ListSets:input_type -> fila.v1.ListSetsRequest
+	11, // 20: fila.v1.SetService.DeleteSet:input_type -> fila.v1.DeleteSetRequest
+	14, // 21: fila.v1.SetService.ListSetMembers:input_type -> fila.v1.ListSetMembersRequest
+	16, // 22: fila.v1.SetService.CancelSetMembers:input_type -> fila.v1.CancelSetMembersRequest
+	18, // 23: fila.v1.SetService.RedriveSetMembers:input_type -> fila.v1.RedriveSetMembersRequest
+	4,  // 24: fila.v1.SetService.OpenSet:output_type -> fila.v1.OpenSetResponse
+	6,  // 25: fila.v1.SetService.CloseSet:output_type -> fila.v1.CloseSetResponse
+	8,  // 26: fila.v1.SetService.GetSet:output_type -> fila.v1.GetSetResponse
+	10, // 27: fila.v1.SetService.ListSets:output_type -> fila.v1.ListSetsResponse
+	12, // 28: fila.v1.SetService.DeleteSet:output_type -> fila.v1.DeleteSetResponse
+	15, // 29: fila.v1.SetService.ListSetMembers:output_type -> fila.v1.ListSetMembersResponse
+	17, // 30: fila.v1.SetService.CancelSetMembers:output_type -> fila.v1.CancelSetMembersResponse
+	19, // 31: fila.v1.SetService.RedriveSetMembers:output_type -> fila.v1.RedriveSetMembersResponse
+	24, // [24:32] is the sub-list for method output_type
+	16, // [16:24] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_fila_v1_set_proto_init() }
@@ -929,8 +1606,8 @@ func file_fila_v1_set_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fila_v1_set_proto_rawDesc), len(file_fila_v1_set_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   11,
+			NumEnums:      2,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

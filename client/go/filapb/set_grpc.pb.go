@@ -21,11 +21,14 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	SetService_OpenSet_FullMethodName   = "/fila.v1.SetService/OpenSet"
-	SetService_CloseSet_FullMethodName  = "/fila.v1.SetService/CloseSet"
-	SetService_GetSet_FullMethodName    = "/fila.v1.SetService/GetSet"
-	SetService_ListSets_FullMethodName  = "/fila.v1.SetService/ListSets"
-	SetService_DeleteSet_FullMethodName = "/fila.v1.SetService/DeleteSet"
+	SetService_OpenSet_FullMethodName           = "/fila.v1.SetService/OpenSet"
+	SetService_CloseSet_FullMethodName          = "/fila.v1.SetService/CloseSet"
+	SetService_GetSet_FullMethodName            = "/fila.v1.SetService/GetSet"
+	SetService_ListSets_FullMethodName          = "/fila.v1.SetService/ListSets"
+	SetService_DeleteSet_FullMethodName         = "/fila.v1.SetService/DeleteSet"
+	SetService_ListSetMembers_FullMethodName    = "/fila.v1.SetService/ListSetMembers"
+	SetService_CancelSetMembers_FullMethodName  = "/fila.v1.SetService/CancelSetMembers"
+	SetService_RedriveSetMembers_FullMethodName = "/fila.v1.SetService/RedriveSetMembers"
 )
 
 // SetServiceClient is the client API for SetService service.
@@ -36,20 +39,35 @@ const (
 // the set is finished: its follow-up task is added exactly once, in the same log entry, even if that queue is full or
 // paused. A closed set takes new members until then, so a member can add more before it ends.
 //
+// A set keeps the list of its members, with their results, until 10 minutes after its follow-up task has ended. Except
+// in OpenSet, the id of that task can stand for the name. It finds the set even if a newer one has taken the name.
+//
 // Any node answers. Every call can be repeated safely. The caller needs the permission `enqueue` for the follow-up's
-// queue. A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND).
+// queue. A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND). A set that was opened before version 0.7.0
+// has only counts, and the calls for its members get FAILED_PRECONDITION (SET_HAS_ONLY_COUNTS).
 type SetServiceClient interface {
 	// Opens a set. If the same one exists, this succeeds again, whatever its state; if another one has the name, it gets
 	// ALREADY_EXISTS (SET_DIFFERS). A name is free again 10 minutes after its set has finished.
 	OpenSet(ctx context.Context, in *OpenSetRequest, opts ...grpc.CallOption) (*OpenSetResponse, error)
-	// Closes a set. If no member is pending, it finishes at once.
+	// Closes a set. If no member is pending, it finishes at once. A set with from_outbox gets FAILED_PRECONDITION
+	// (SET_FROM_OUTBOX), because rows for it may still be in the table.
 	CloseSet(ctx context.Context, in *CloseSetRequest, opts ...grpc.CallOption) (*CloseSetResponse, error)
 	// Shows a set with its counts.
 	GetSet(ctx context.Context, in *GetSetRequest, opts ...grpc.CallOption) (*GetSetResponse, error)
 	// Lists the sets by name. Leaves out those for which the caller lacks the permission.
 	ListSets(ctx context.Context, in *ListSetsRequest, opts ...grpc.CallOption) (*ListSetsResponse, error)
-	// Forgets a set without adding its follow-up task. Its members stay in their queues.
+	// Forgets a set and its results, without adding its follow-up task. Its members stay in their queues.
 	DeleteSet(ctx context.Context, in *DeleteSetRequest, opts ...grpc.CallOption) (*DeleteSetResponse, error)
+	// Lists a set's members, in the order in which they first joined a set. A page can be short or empty although there
+	// are more. The caller also needs `enqueue` for the queues of the listed members.
+	ListSetMembers(ctx context.Context, in *ListSetMembersRequest, opts ...grpc.CallOption) (*ListSetMembersResponse, error)
+	// Cancels up to 1,000 pending members, also of inner sets. They count as failed. A task that another set or caller has
+	// added too goes on, but this set no longer waits for it. The caller needs `admin` for the follow-up's queue, and for
+	// those of the members.
+	CancelSetMembers(ctx context.Context, in *CancelSetMembersRequest, opts ...grpc.CallOption) (*CancelSetMembersResponse, error)
+	// Redrives up to 1,000 dead members, also of inner sets. If their set has not finished, it waits for them again. The
+	// caller needs `admin` for the follow-up's queue, and for those of the members.
+	RedriveSetMembers(ctx context.Context, in *RedriveSetMembersRequest, opts ...grpc.CallOption) (*RedriveSetMembersResponse, error)
 }
 
 type setServiceClient struct {
@@ -110,6 +128,36 @@ func (c *setServiceClient) DeleteSet(ctx context.Context, in *DeleteSetRequest, 
 	return out, nil
 }
 
+func (c *setServiceClient) ListSetMembers(ctx context.Context, in *ListSetMembersRequest, opts ...grpc.CallOption) (*ListSetMembersResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListSetMembersResponse)
+	err := c.cc.Invoke(ctx, SetService_ListSetMembers_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *setServiceClient) CancelSetMembers(ctx context.Context, in *CancelSetMembersRequest, opts ...grpc.CallOption) (*CancelSetMembersResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CancelSetMembersResponse)
+	err := c.cc.Invoke(ctx, SetService_CancelSetMembers_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *setServiceClient) RedriveSetMembers(ctx context.Context, in *RedriveSetMembersRequest, opts ...grpc.CallOption) (*RedriveSetMembersResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RedriveSetMembersResponse)
+	err := c.cc.Invoke(ctx, SetService_RedriveSetMembers_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // SetServiceServer is the server API for SetService service.
 // All implementations must embed UnimplementedSetServiceServer
 // for forward compatibility.
@@ -118,20 +166,35 @@ func (c *setServiceClient) DeleteSet(ctx context.Context, in *DeleteSetRequest, 
 // the set is finished: its follow-up task is added exactly once, in the same log entry, even if that queue is full or
 // paused. A closed set takes new members until then, so a member can add more before it ends.
 //
+// A set keeps the list of its members, with their results, until 10 minutes after its follow-up task has ended. Except
+// in OpenSet, the id of that task can stand for the name. It finds the set even if a newer one has taken the name.
+//
 // Any node answers. Every call can be repeated safely. The caller needs the permission `enqueue` for the follow-up's
-// queue. A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND).
+// queue. A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND). A set that was opened before version 0.7.0
+// has only counts, and the calls for its members get FAILED_PRECONDITION (SET_HAS_ONLY_COUNTS).
 type SetServiceServer interface {
 	// Opens a set. If the same one exists, this succeeds again, whatever its state; if another one has the name, it gets
 	// ALREADY_EXISTS (SET_DIFFERS). A name is free again 10 minutes after its set has finished.
 	OpenSet(context.Context, *OpenSetRequest) (*OpenSetResponse, error)
-	// Closes a set. If no member is pending, it finishes at once.
+	// Closes a set. If no member is pending, it finishes at once. A set with from_outbox gets FAILED_PRECONDITION
+	// (SET_FROM_OUTBOX), because rows for it may still be in the table.
 	CloseSet(context.Context, *CloseSetRequest) (*CloseSetResponse, error)
 	// Shows a set with its counts.
 	GetSet(context.Context, *GetSetRequest) (*GetSetResponse, error)
 	// Lists the sets by name. Leaves out those for which the caller lacks the permission.
 	ListSets(context.Context, *ListSetsRequest) (*ListSetsResponse, error)
-	// Forgets a set without adding its follow-up task. Its members stay in their queues.
+	// Forgets a set and its results, without adding its follow-up task. Its members stay in their queues.
 	DeleteSet(context.Context, *DeleteSetRequest) (*DeleteSetResponse, error)
+	// Lists a set's members, in the order in which they first joined a set. A page can be short or empty although there
+	// are more. The caller also needs `enqueue` for the queues of the listed members.
+	ListSetMembers(context.Context, *ListSetMembersRequest) (*ListSetMembersResponse, error)
+	// Cancels up to 1,000 pending members, also of inner sets. They count as failed. A task that another set or caller has
+	// added too goes on, but this set no longer waits for it. The caller needs `admin` for the follow-up's queue, and for
+	// those of the members.
+	CancelSetMembers(context.Context, *CancelSetMembersRequest) (*CancelSetMembersResponse, error)
+	// Redrives up to 1,000 dead members, also of inner sets. If their set has not finished, it waits for them again. The
+	// caller needs `admin` for the follow-up's queue, and for those of the members.
+	RedriveSetMembers(context.Context, *RedriveSetMembersRequest) (*RedriveSetMembersResponse, error)
 	mustEmbedUnimplementedSetServiceServer()
 }
 
@@ -156,6 +219,15 @@ func (UnimplementedSetServiceServer) ListSets(context.Context, *ListSetsRequest)
 }
 func (UnimplementedSetServiceServer) DeleteSet(context.Context, *DeleteSetRequest) (*DeleteSetResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteSet not implemented")
+}
+func (UnimplementedSetServiceServer) ListSetMembers(context.Context, *ListSetMembersRequest) (*ListSetMembersResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListSetMembers not implemented")
+}
+func (UnimplementedSetServiceServer) CancelSetMembers(context.Context, *CancelSetMembersRequest) (*CancelSetMembersResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CancelSetMembers not implemented")
+}
+func (UnimplementedSetServiceServer) RedriveSetMembers(context.Context, *RedriveSetMembersRequest) (*RedriveSetMembersResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RedriveSetMembers not implemented")
 }
 func (UnimplementedSetServiceServer) mustEmbedUnimplementedSetServiceServer() {}
 func (UnimplementedSetServiceServer) testEmbeddedByValue()                    {}
@@ -268,6 +340,60 @@ func _SetService_DeleteSet_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _SetService_ListSetMembers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListSetMembersRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SetServiceServer).ListSetMembers(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: SetService_ListSetMembers_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SetServiceServer).ListSetMembers(ctx, req.(*ListSetMembersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _SetService_CancelSetMembers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CancelSetMembersRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SetServiceServer).CancelSetMembers(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: SetService_CancelSetMembers_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SetServiceServer).CancelSetMembers(ctx, req.(*CancelSetMembersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _SetService_RedriveSetMembers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RedriveSetMembersRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SetServiceServer).RedriveSetMembers(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: SetService_RedriveSetMembers_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SetServiceServer).RedriveSetMembers(ctx, req.(*RedriveSetMembersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // SetService_ServiceDesc is the grpc.ServiceDesc for SetService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -294,6 +420,18 @@ var SetService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DeleteSet",
 			Handler:    _SetService_DeleteSet_Handler,
+		},
+		{
+			MethodName: "ListSetMembers",
+			Handler:    _SetService_ListSetMembers_Handler,
+		},
+		{
+			MethodName: "CancelSetMembers",
+			Handler:    _SetService_CancelSetMembers_Handler,
+		},
+		{
+			MethodName: "RedriveSetMembers",
+			Handler:    _SetService_RedriveSetMembers_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

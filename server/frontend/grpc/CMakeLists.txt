@@ -6,8 +6,9 @@ fila_layer(NAME fila_api
     cluster/clock_call.cc cluster/cluster_service.cc cluster/events_call.cc cluster/introduce_call.cc
     cluster/snapshot_call.cc
     core/allowed_queues.cc core/broadcast_hub.cc core/call.cc core/entry.cc core/find_task.cc core/large_enqueues.cc
-    core/method_table.cc core/read_call.cc core/replier.cc core/stored.cc
+    core/method_table.cc core/read_call.cc core/replier.cc core/set_member_reader.cc core/stored.cc
     queue/broadcast_service.cc queue/complete_call.cc queue/consume_call.cc queue/dequeue_call.cc
     queue/enqueue_bundle.cc queue/enqueue_stream_call.cc queue/queue_service.cc queue/refused_completions.cc
-    queue/schedule_service.cc queue/set_service.cc queue/wait_call.cc queue/worker_calls.cc queue/worker_service.cc
+    queue/schedule_service.cc queue/set_member_calls.cc queue/set_service.cc queue/wait_call.cc queue/worker_calls.cc
+    queue/worker_service.cc
   LINK fila_connections fila_requests absl::cleanup absl::synchronization)

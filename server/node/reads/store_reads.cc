@@ -22,6 +22,7 @@
 #include "server/queue/views/lease_views.h"
 #include "server/queue/views/outline_view.h"
 #include "server/queue/views/revocation_views.h"
+#include "server/queue/views/set_views.h"
 #include "server/queue/views/views.h"
 #include "server/queue/views/wait_causes.h"
 
@@ -257,6 +258,19 @@ class ViewReads final : public StoreReads {
 
   absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) override {
     return Read("sets", [&](const ViewedState& state) { return queue::ReadSets(state.table, from, sets_max); });
+  }
+
+  absl::StatusOr<storage::v1::SetPage> GetSet(const std::string& name) override {
+    return Read("sets", [&](const ViewedState& state) { return queue::ReadSet(state.table, name); });
+  }
+
+  absl::StatusOr<storage::v1::MemberPage> ListMembers(const storage::v1::MemberQuery& query) override {
+    return Read("members", [&](const ViewedState& state) { return queue::ReadMembers(state.table, query); });
+  }
+
+  absl::StatusOr<storage::v1::TaskPage> GetEndedMember(const std::string& queue, const std::string& task_id) override {
+    return ReadOfQueue("member", queue,
+                       [&](const ViewedState& state) { return queue::ReadEndedMember(state.table, queue, task_id); });
   }
 
   absl::StatusOr<storage::v1::RevocationPage> FindRevocations(const storage::v1::RevocationQuery& query) override {

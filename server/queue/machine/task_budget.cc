@@ -27,6 +27,9 @@ bool TaskMachine::IsOverBudget(const Command& command, size_t bytes) {
   const bool moves_groups = command.nack().whole_group() || (queue != nullptr && rules_.HasGates(*queue));
   if (!moves_groups && !ledger_.work().Reaches(budget_)) return false;
   if (ledger_.work().Reaches(2 * budget_) || bytes > kSmallCommandBytes || command.has_revoke()) return true;
+  const storage::v1::ChangeSetCommand& of_set = command.change_set();
+  if (std::cmp_greater(of_set.cancel().members_size() + of_set.redrive().members_size(), kSmallCommandTasks))
+    return true;
   if (!command.has_lease()) return command.redrive().max_tasks() > kSmallCommandTasks;
   return queue != nullptr && std::min<uint64_t>(command.lease().max_tasks(), queue->row.ready) > kSmallCommandTasks;
 }

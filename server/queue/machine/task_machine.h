@@ -181,6 +181,7 @@ class TaskMachine {
 
   // task_set.cc
   void ChangeSet(const storage::v1::ChangeSetCommand& command, CommandResult* result);
+  void ChangeMembers(const storage::v1::ChangeSetCommand& command, storage::v1::SetOutcome* outcome);
   // Finishes the sets whose last member has ended. Only call this between commands.
   void FinishSets();
   void FinishSet(storage::v1::SetState* set);

@@ -2,15 +2,20 @@
 //
 // A member can end in the middle of any command. So that only changes the set's counts, and FinishSets adds the
 // follow-up tasks when the command is over.
+#include <algorithm>
 #include <utility>
 
+#include "server/common/tasks/set_states.h"
 #include "server/queue/machine/task_machine.h"
+#include "server/queue/rows/sets/set_rows.h"
 #include "server/queue/rules/warnings.h"
 
 namespace fila::queue {
 namespace {
 
 using storage::v1::SetState;
+
+bool CanFinish(const SetState& set) { return set.pending() == 0 && !set.finished() && !HasFailed(set); }
 
 }  // namespace
 
@@ -26,6 +31,11 @@ void TaskMachine::ChangeSet(const storage::v1::ChangeSetCommand& command, Comman
     }
     return result->set_warning(WarningOfPlanned(command.open().follow_up(), &queues_, entry_.version));
   }
+  if ((command.has_cancel() || command.has_redrive()) && entry_.version >= kApplyVersionOfSetMembers) {
+    if (repeats_.FindOutcome(nullptr, command.request_id(), CommandResult::kSet, result)) return;
+    ChangeMembers(command, outcome);
+    return repeats_.KeepOutcome(nullptr, command.request_id(), *result);
+  }
   SetState set;
   const bool known = sets_.Find(command.name(), &set) && set.number() == command.number();
   if (command.remove()) {
@@ -33,19 +43,52 @@ void TaskMachine::ChangeSet(const storage::v1::ChangeSetCommand& command, Comman
     return;
   }
   if (!known) return outcome->set_status(storage::v1::SET_STATUS_NOT_FOUND);
-  if (command.close() && !set.closed()) {
+  const bool accepts = command.accept_failures() && set.require_success() && !set.finished();
+  if (command.close() && (!set.closed() || accepts)) {
+    if (accepts) set.set_require_success(false);
     sets_.Close(&set);
-    if (set.pending() == 0) FinishSet(&set);
+    if (CanFinish(set)) FinishSet(&set);
     sets_.Put(set);
   }
   *outcome->mutable_set() = std::move(set);
+}
+
+void TaskMachine::ChangeMembers(const storage::v1::ChangeSetCommand& command, storage::v1::SetOutcome* outcome) {
+  const auto& members = (command.has_cancel() ? command.cancel() : command.redrive()).members();
+  Memberships& memberships = states_.memberships();
+  SetState set;
+  storage::v1::StoredMembership membership;
+  for (int i = 0; i < std::min(members.size(), kChangedMembersMax); ++i) {
+    const storage::v1::SeenMember& seen = members[i];
+    if (!sets_.FindByNumber(seen.set(), &set)) continue;
+    if (!FindMembership(ledger_.table(), seen.set(), seen.number(), &membership) || membership.withdrawn()) continue;
+    CachedQueue* queue = queues_.Find(membership.task().queue());
+    const std::string task_id = membership.task().task_id();
+    TaskRow row;
+    if (queue == nullptr || queue->row.number != seen.queue_number() || !states_.Find(*queue, task_id, &row)) continue;
+    if (row.member != seen.number() || row.state == TaskState::kEnded) continue;
+    if ((row.state == TaskState::kDead) != command.has_redrive()) continue;
+    if (command.has_redrive()) {
+      states_.Revive(queue, task_id, &row, entry_.now_us);
+    } else if (memberships.IsWantedElsewhere(seen.set(), membership, row)) {
+      memberships.Withdraw(&set, &membership, &row);
+      states_.Rewrite(*queue, task_id, row);
+      outcome->set_spared(outcome->spared() + 1);
+      continue;
+    } else {
+      states_.Leave(queue, &row);
+      ++hints_.counts.cancelled;
+      states_.End(queue, task_id, &row, LeaseEnd::kCancelled);
+    }
+    outcome->set_changed(outcome->changed() + 1);
+  }
 }
 
 void TaskMachine::FinishSets() {
   for (const std::string& name : sets_.TakeEmptied()) {
     SetState set;
     // The same command may have added new members.
-    if (!sets_.Find(name, &set) || set.pending() > 0 || set.finished()) continue;
+    if (!sets_.Find(name, &set) || !CanFinish(set)) continue;
     FinishSet(&set);
     sets_.Put(set);
   }

@@ -15,7 +15,8 @@ constexpr uint64_t kWithRetries = uint64_t{1} << 32;
 // The same for tasks that resume.
 constexpr uint64_t kWithResuming = uint64_t{1} << 33;
 constexpr uint64_t kHadQuotas = uint64_t{1} << 34;
-constexpr int kPassesShift = 35;
+constexpr uint64_t kHadMembers = uint64_t{1} << 35;
+constexpr int kPassesShift = 36;
 // Added to the `lanes` of a lane that has a streak or failed tasks.
 constexpr uint64_t kWithCounts = uint64_t{1} << 33;
 
@@ -91,7 +92,8 @@ HistoryRow ReadHistoryRow(RowReader* reader) {
 void Encode(const QueueRow& row, std::string* out) {
   RowWriter writer(out);
   writer.Varint(row.number | (row.retries.tasks != 0 ? kWithRetries : 0) | (row.resuming != 0 ? kWithResuming : 0) |
-                (row.had_quotas ? kHadQuotas : 0) | uint64_t{row.passes} << kPassesShift);
+                (row.had_quotas ? kHadQuotas : 0) | (row.had_members ? kHadMembers : 0) |
+                uint64_t{row.passes} << kPassesShift);
   if (row.resuming != 0) writer.Varint(row.resuming);
   if (row.retries.tasks != 0) {
     writer.Varint(row.retries.tasks);
@@ -151,6 +153,7 @@ QueueRow DecodeQueue(std::string_view bytes) {
   row.number = static_cast<uint32_t>(number);
   row.passes = static_cast<uint32_t>(number >> kPassesShift);
   row.had_quotas = (number & kHadQuotas) != 0;
+  row.had_members = (number & kHadMembers) != 0;
   if ((number & kWithResuming) != 0) row.resuming = reader.Varint();
   if ((number & kWithRetries) != 0) {
     row.retries = {.tasks = reader.Varint(), .delayed = reader.Varint(), .successes = reader.Varint()};

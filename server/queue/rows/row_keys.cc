@@ -38,6 +38,12 @@ std::string_view SetNumberKey(RowKind kind, uint64_t set, std::string* key) {
   return *key;
 }
 
+std::string_view PairKey(RowKind kind, uint64_t first, uint64_t second, std::string* key) {
+  SetNumberKey(kind, first, key);
+  RowWriter(key).BigEndian64(second);
+  return *key;
+}
+
 std::string DeletedQueueName(uint32_t queue) {
   std::string name(1, '\0');
   RowWriter(&name).BigEndian32(queue);

@@ -89,7 +89,9 @@ void ShiftSet(std::string_view value, int64_t shift_us, std::string* out) {
   std::ignore = set.ParseFromArray(value.data(), static_cast<int>(value.size()));
   int64_t forget_us = set.forget_us();
   int64_t look_us = set.look_us();
-  ShiftTimes(shift_us, {&forget_us, &look_us});
+  int64_t name_free_us = set.name_free_us();
+  ShiftTimes(shift_us, {&forget_us, &look_us, &name_free_us});
+  set.set_name_free_us(name_free_us);
   set.set_forget_us(forget_us);
   set.set_look_us(look_us);
   std::ignore = set.SerializeToString(out);
@@ -167,6 +169,12 @@ constexpr RowTraits DescribeKind(RowKind kind) {
     case RowKind::kSet:           return {kOther,  kScanned, kOften, kYes, ShiftSet,      "sets"};
     case RowKind::kSetNumber:     return {kOther,  kByKey,   kOnce,  kYes, HasNoTimes,    "sets"};
     case RowKind::kFollowUp:      return {kOther,  kByKey,   kOnce,  kYes, HasNoTimes,    "sets"};
+    case RowKind::kMember:        return {kOther,  kScanned, kOften, kYes, HasNoTimes,    "sets"};
+    case RowKind::kMemberRecord:  return {kOther,  kByKey,   kOften, kYes, HasNoTimes,    "sets"};
+    case RowKind::kMemberId:      return {kNumber, kByKey,   kOften, kYes, HasNoTimes,    "sets"};
+    case RowKind::kSharer:        return {kOther,  kScanned, kOnce,  kYes, HasNoTimes,    "sets"};
+    case RowKind::kMemberNews:    return {kOther,  kScanned, kOnce,  kYes, HasNoTimes,    "sets"};
+    case RowKind::kSetSweep:      return {kOther,  kScanned, kOnce,  kYes, HasNoTimes,    "sets"};
     case RowKind::kSweep:         return {kNumber, kScanned, kOnce,  kYes, HasNoTimes,    "tasks"};
     case RowKind::kGroup:         return {kNumber, kScanned, kOften, kYes, ShiftGroup,    "groups"};
     case RowKind::kGroupDue:      return {kTime,   kScanned, kOnce,  kYes, HasNoTimes,    "groups"};

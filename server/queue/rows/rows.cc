@@ -212,17 +212,23 @@ void Encode(const MetaRow& row, std::string* out) {
   writer.Varint(row.kept_version);
   writer.Varint(row.sweeps);
   writer.Varint(row.sweep_from);
-  const bool reviews = row.retry_review.has_value() || row.failure_review.has_value();
+  const bool has_set_work = row.set_sweeps != 0 || row.member_news != 0;
+  const bool reviews = row.retry_review.has_value() || row.failure_review.has_value() || has_set_work;
   if (row.group_due_us != kNever || reviews) writer.Varint(static_cast<uint64_t>(row.group_due_us));
   if (!reviews) return;
   const RetryReviewRow retries = row.retry_review.value_or(RetryReviewRow());  // a real one has a `to`
   writer.String(retries.queue);
   writer.Varint(retries.from);
   writer.Varint(retries.to);
-  if (!row.failure_review.has_value()) return;
-  writer.String(row.failure_review->queue);
-  writer.Byte(row.failure_review->in_dead ? 1 : 0);
-  writer.Varint(row.failure_review->from);
+  if (!row.failure_review.has_value() && !has_set_work) return;
+  const FailureReviewRow failures = row.failure_review.value_or(FailureReviewRow());
+  writer.String(failures.queue);
+  writer.Byte(failures.in_dead ? 1 : 0);
+  writer.Varint(failures.from);
+  if (!has_set_work) return;
+  writer.Byte(row.failure_review.has_value() ? 1 : 0);
+  writer.Varint(row.set_sweeps);
+  writer.Varint(row.member_news);
 }
 
 MetaRow DecodeMeta(std::string_view bytes) {
@@ -262,6 +268,10 @@ MetaRow DecodeMeta(std::string_view bytes) {
   if (row.retry_review->to == 0) row.retry_review.reset();
   if (reader.empty()) return row;
   row.failure_review = {.queue = std::string(reader.String()), .in_dead = reader.Byte() != 0, .from = reader.Varint()};
+  if (reader.empty()) return row;
+  if (reader.Byte() == 0) row.failure_review.reset();
+  row.set_sweeps = reader.Varint();
+  row.member_news = reader.Varint();
   return row;
 }
 

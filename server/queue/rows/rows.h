@@ -51,6 +51,12 @@
 //   s name                   a set: its counts
 //   n number                 its name, and its follow-up task without the content. Members know only the number
 //   c number                 the content of its follow-up task. It belongs to that task once the set has finished
+//   y set member             a task in a set. Tasks get their number as a member when they first join one
+//   z member                 what has become of it, with its result; only once it has ended, or is shared
+//   = queue task-id          that number, if the newest task with this id has ended, and has such a row
+//   ~ member set             a set that shares this unfinished task
+//   ? member                 not all of those sets know its state yet; the next to tell
+//   f set                    a set that is gone, and the next of its members to delete
 //   w queue                  it has rows of removed tasks to sweep, or groups, lanes or tasks to review
 //   O                        how far a snapshot is restored
 //   B queue request          the outcome of a redrive or purge, for repeats; without a queue: of a schedule or set
@@ -133,6 +139,12 @@ enum class RowKind : char {
   kCall = 'b',
   kReusedId = 'x',
   kResuming = 'q',
+  kMember = 'y',
+  kMemberRecord = 'z',
+  kMemberId = '=',
+  kSharer = '~',
+  kMemberNews = '?',
+  kSetSweep = 'f',
 };
 
 // How many of a task's newest attempts are remembered, and how much of a nack's reason. This keeps the row below 16 KB.
@@ -169,8 +181,10 @@ std::string_view KindKey(RowKind kind, std::string* key);
 std::string_view QueueKey(std::string_view name, std::string* key);
 std::string_view ScheduleKey(std::string_view name, std::string* key);
 std::string_view SetKey(std::string_view name, std::string* key);
-// For kSetNumber and kFollowUp.
+// For kSetNumber, kFollowUp and kSetSweep; with a member's number, for kMemberRecord and kMemberNews.
 std::string_view SetNumberKey(RowKind kind, uint64_t set, std::string* key);
+// For kMember and kSharer.
+std::string_view PairKey(RowKind kind, uint64_t first, uint64_t second, std::string* key);
 // A deleted queue has such a name until its rows are gone.
 std::string DeletedQueueName(uint32_t queue);
 // A temporary queue that has deleted itself has such a name while it remembers its tasks. It counts as deleted.
@@ -179,7 +193,7 @@ inline bool IsDeletedQueue(std::string_view name) { return !name.empty() && name
 // For kQueueName, kSettings, kLane and kSweep.
 std::string_view NumberKey(RowKind kind, uint32_t queue, std::string* key);
 std::string_view LaneNameKey(uint32_t lanes, uint32_t priority, std::string_view group, std::string* key);
-// For kTask, kOutcome, kRefusal, kCall, kReusedId, kGroup, kReplaceable, kDelivered and kRunning.
+// For kTask, kOutcome, kRefusal, kCall, kReusedId, kGroup, kReplaceable, kDelivered, kRunning and kMemberId.
 std::string_view NameKey(RowKind kind, uint32_t queue, std::string_view name, std::string* key);
 std::string_view TaskKey(uint32_t queue, std::string_view task_id, std::string* key);
 // For kLine, kReturned, kRotation, kLater, kContent, kAttempts, kDead, kRetrying and kResuming.
@@ -228,6 +242,8 @@ struct MetaRow {
   int64_t group_due_us = kNever;   // no row of kind kGroupDue is earlier
   std::optional<RetryReviewRow> retry_review;
   std::optional<FailureReviewRow> failure_review;
+  uint64_t set_sweeps = 0;   // rows of kind kSetSweep
+  uint64_t member_news = 0;  // rows of kind kMemberNews
 
   // Rows of kind kForgetDue before this are never read again. During a restore, they come before these counters.
   int64_t forgotten_until_us() const { return next_queue == 1 ? 0 : forget_due_us; }
@@ -327,9 +343,10 @@ struct QueueRow {
   uint64_t growth = 0;  // bytes that its workers have added to a low disk (disk_limit.h)
   int64_t held_us = 0;  // since then, that has stopped its deliveries; 0: it has not
   RetryCounts retries;
-  uint64_t resuming = 0;    // rows of kind kResuming
-  uint32_t passes = 0;      // as active_lanes.h counts them
-  bool had_quotas = false;  // a group has had a weight or max_tasks; otherwise no row need be read for these
+  uint64_t resuming = 0;     // rows of kind kResuming
+  uint32_t passes = 0;       // as active_lanes.h counts them
+  bool had_quotas = false;   // a group has had a weight or max_tasks; otherwise no row need be read for these
+  bool had_members = false;  // so it may have rows of kind kMemberId
 
   // Ready tasks without priority and group, except suspects.
   uint64_t plain_ready() const { return ready - laned - suspects; }
@@ -454,6 +471,10 @@ struct TaskRow : RowOptions {
   bool advanced = false;      // leased: its worker has saved a new checkpoint
   bool resumes = false;       // it waits to go on from such a checkpoint, or was leased to do so (resuming.h)
   uint8_t quick_returns = 0;  // how many times in a row it has resumed after a very short lease
+  uint64_t member = 0;        // its number in the sets that list it (memberships.h); 0: none does
+  uint64_t listed_in = 0;     // the one of those that added it; until it ends
+  bool shared = false;        // others of them have added it again; until it ends
+  bool ends_set = false;      // it is the follow-up of the set whose number is `member`; until it ends
   // Views into the decoded bytes, or into the command.
   std::string_view worker_id;       // leased: who has it; ended: who acked it by name
   std::string_view request_id;      // leased

@@ -22,7 +22,11 @@ enum class TailTag : uint8_t {
   kCounted = 10,
   kAdvanced = 11,
   kResumes = 12,
-  kQuickReturns = 13
+  kQuickReturns = 13,
+  kMember = 14,
+  kListedIn = 15,
+  kShared = 16,
+  kEndsSet = 17
 };
 
 constexpr size_t kTailSizeBytes = 2;
@@ -65,6 +69,18 @@ void ReadTailField(RowReader* reader, TaskRow* row) {
     case TailTag::kQuickReturns:
       row->quick_returns = reader->Byte();
       return;
+    case TailTag::kMember:
+      row->member = reader->Varint();
+      return;
+    case TailTag::kListedIn:
+      row->listed_in = reader->Varint();
+      return;
+    case TailTag::kShared:
+      row->shared = true;
+      return;
+    case TailTag::kEndsSet:
+      row->ends_set = true;
+      return;
     case TailTag::kWebhookId:
       row->webhook_id = reader->String();
       return;
@@ -77,7 +93,7 @@ void ReadTailField(RowReader* reader, TaskRow* row) {
 bool HasTail(const TaskRow& row) {
   return row.request != 0 || row.first_delay_us != 0 || row.takes_late_ack || row.died_in != 0 || row.held ||
          row.displaced || row.brought_back || row.no_retry || !row.webhook_id.empty() || row.counted != Counted::kNot ||
-         row.advanced || row.resumes || row.quick_returns != 0;
+         row.advanced || row.resumes || row.quick_returns != 0 || row.member != 0;
 }
 
 void AppendTail(const TaskRow& row, std::string* out) {
@@ -100,6 +116,10 @@ void AppendTail(const TaskRow& row, std::string* out) {
   if (row.advanced) field(TailTag::kAdvanced);
   if (row.resumes) field(TailTag::kResumes);
   if (row.quick_returns != 0) field(TailTag::kQuickReturns).Byte(row.quick_returns);
+  if (row.member != 0) field(TailTag::kMember).Varint(row.member);
+  if (row.listed_in != 0) field(TailTag::kListedIn).Varint(row.listed_in);
+  if (row.shared) field(TailTag::kShared);
+  if (row.ends_set) field(TailTag::kEndsSet);
   const size_t size = out->size() - begin;
   writer.Byte(static_cast<uint8_t>(size >> 8));
   writer.Byte(static_cast<uint8_t>(size));

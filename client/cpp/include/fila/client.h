@@ -219,6 +219,7 @@ class Client {
   absl::StatusOr<v1::ListQueuesResponse> ListLocalQueues(v1::ListQueuesRequest request);
 
  private:
+  friend class SetMembers;
   friend class WorkerCore;
   struct Sharing {};
 

@@ -165,7 +165,7 @@ class QueueServiceServicer(object):
 
     def WaitTask(self, request, context):
         """Waits until a task has ended, and returns its result. The caller needs the permission `enqueue` for the queue.
-        NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
+        NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window, and no set keeps it.
         For a caller who also has `status` or `admin`, it looks into the queue's history too.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)

@@ -10,8 +10,12 @@ class SetServiceStub(object):
     the set is finished: its follow-up task is added exactly once, in the same log entry, even if that queue is full or
     paused. A closed set takes new members until then, so a member can add more before it ends.
 
+    A set keeps the list of its members, with their results, until 10 minutes after its follow-up task has ended. Except
+    in OpenSet, the id of that task can stand for the name. It finds the set even if a newer one has taken the name.
+
     Any node answers. Every call can be repeated safely. The caller needs the permission `enqueue` for the follow-up's
-    queue. A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND).
+    queue. A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND). A set that was opened before version 0.7.0
+    has only counts, and the calls for its members get FAILED_PRECONDITION (SET_HAS_ONLY_COUNTS).
     """
 
     def __init__(self, channel):
@@ -45,6 +49,21 @@ class SetServiceStub(object):
                 request_serializer=fila_dot_v1_dot_set__pb2.DeleteSetRequest.SerializeToString,
                 response_deserializer=fila_dot_v1_dot_set__pb2.DeleteSetResponse.FromString,
                 )
+        self.ListSetMembers = channel.unary_unary(
+                '/fila.v1.SetService/ListSetMembers',
+                request_serializer=fila_dot_v1_dot_set__pb2.ListSetMembersRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_set__pb2.ListSetMembersResponse.FromString,
+                )
+        self.CancelSetMembers = channel.unary_unary(
+                '/fila.v1.SetService/CancelSetMembers',
+                request_serializer=fila_dot_v1_dot_set__pb2.CancelSetMembersRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_set__pb2.CancelSetMembersResponse.FromString,
+                )
+        self.RedriveSetMembers = channel.unary_unary(
+                '/fila.v1.SetService/RedriveSetMembers',
+                request_serializer=fila_dot_v1_dot_set__pb2.RedriveSetMembersRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_set__pb2.RedriveSetMembersResponse.FromString,
+                )
 
 
 class SetServiceServicer(object):
@@ -52,8 +71,12 @@ class SetServiceServicer(object):
     the set is finished: its follow-up task is added exactly once, in the same log entry, even if that queue is full or
     paused. A closed set takes new members until then, so a member can add more before it ends.
 
+    A set keeps the list of its members, with their results, until 10 minutes after its follow-up task has ended. Except
+    in OpenSet, the id of that task can stand for the name. It finds the set even if a newer one has taken the name.
+
     Any node answers. Every call can be repeated safely. The caller needs the permission `enqueue` for the follow-up's
-    queue. A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND).
+    queue. A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND). A set that was opened before version 0.7.0
+    has only counts, and the calls for its members get FAILED_PRECONDITION (SET_HAS_ONLY_COUNTS).
     """
 
     def OpenSet(self, request, context):
@@ -65,7 +88,8 @@ class SetServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def CloseSet(self, request, context):
-        """Closes a set. If no member is pending, it finishes at once.
+        """Closes a set. If no member is pending, it finishes at once. A set with from_outbox gets FAILED_PRECONDITION
+        (SET_FROM_OUTBOX), because rows for it may still be in the table.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -86,7 +110,32 @@ class SetServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def DeleteSet(self, request, context):
-        """Forgets a set without adding its follow-up task. Its members stay in their queues.
+        """Forgets a set and its results, without adding its follow-up task. Its members stay in their queues.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListSetMembers(self, request, context):
+        """Lists a set's members, in the order in which they first joined a set. A page can be short or empty although there
+        are more. The caller also needs `enqueue` for the queues of the listed members.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def CancelSetMembers(self, request, context):
+        """Cancels up to 1,000 pending members, also of inner sets. They count as failed. A task that another set or caller has
+        added too goes on, but this set no longer waits for it. The caller needs `admin` for the follow-up's queue, and for
+        those of the members.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RedriveSetMembers(self, request, context):
+        """Redrives up to 1,000 dead members, also of inner sets. If their set has not finished, it waits for them again. The
+        caller needs `admin` for the follow-up's queue, and for those of the members.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -120,6 +169,21 @@ def add_SetServiceServicer_to_server(servicer, server):
                     request_deserializer=fila_dot_v1_dot_set__pb2.DeleteSetRequest.FromString,
                     response_serializer=fila_dot_v1_dot_set__pb2.DeleteSetResponse.SerializeToString,
             ),
+            'ListSetMembers': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListSetMembers,
+                    request_deserializer=fila_dot_v1_dot_set__pb2.ListSetMembersRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_set__pb2.ListSetMembersResponse.SerializeToString,
+            ),
+            'CancelSetMembers': grpc.unary_unary_rpc_method_handler(
+                    servicer.CancelSetMembers,
+                    request_deserializer=fila_dot_v1_dot_set__pb2.CancelSetMembersRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_set__pb2.CancelSetMembersResponse.SerializeToString,
+            ),
+            'RedriveSetMembers': grpc.unary_unary_rpc_method_handler(
+                    servicer.RedriveSetMembers,
+                    request_deserializer=fila_dot_v1_dot_set__pb2.RedriveSetMembersRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_set__pb2.RedriveSetMembersResponse.SerializeToString,
+            ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
             'fila.v1.SetService', rpc_method_handlers)
@@ -132,8 +196,12 @@ class SetService(object):
     the set is finished: its follow-up task is added exactly once, in the same log entry, even if that queue is full or
     paused. A closed set takes new members until then, so a member can add more before it ends.
 
+    A set keeps the list of its members, with their results, until 10 minutes after its follow-up task has ended. Except
+    in OpenSet, the id of that task can stand for the name. It finds the set even if a newer one has taken the name.
+
     Any node answers. Every call can be repeated safely. The caller needs the permission `enqueue` for the follow-up's
-    queue. A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND).
+    queue. A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND). A set that was opened before version 0.7.0
+    has only counts, and the calls for its members get FAILED_PRECONDITION (SET_HAS_ONLY_COUNTS).
     """
 
     @staticmethod
@@ -218,5 +286,56 @@ class SetService(object):
         return grpc.experimental.unary_unary(request, target, '/fila.v1.SetService/DeleteSet',
             fila_dot_v1_dot_set__pb2.DeleteSetRequest.SerializeToString,
             fila_dot_v1_dot_set__pb2.DeleteSetResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def ListSetMembers(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.SetService/ListSetMembers',
+            fila_dot_v1_dot_set__pb2.ListSetMembersRequest.SerializeToString,
+            fila_dot_v1_dot_set__pb2.ListSetMembersResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def CancelSetMembers(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.SetService/CancelSetMembers',
+            fila_dot_v1_dot_set__pb2.CancelSetMembersRequest.SerializeToString,
+            fila_dot_v1_dot_set__pb2.CancelSetMembersResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def RedriveSetMembers(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.SetService/RedriveSetMembers',
+            fila_dot_v1_dot_set__pb2.RedriveSetMembersRequest.SerializeToString,
+            fila_dot_v1_dot_set__pb2.RedriveSetMembersResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)

@@ -18,6 +18,7 @@
 #include "server/frontend/grpc/core/call.h"
 #include "server/frontend/grpc/core/method_table.h"
 #include "server/frontend/grpc/core/read_call.h"
+#include "server/frontend/grpc/core/set_member_reader.h"
 #include "server/frontend/grpc/core/stored.h"
 #include "server/frontend/grpc/core/stream_gate.h"
 #include "server/frontend/shared/access/audit_text.h"
@@ -117,6 +118,24 @@ class EntryService final : public MethodTable {
         return answer(request, plan, result, response);
       };
       return ReadCall::Start(arrival, v1::READ_CONSISTENCY_LINEARIZABLE, read, reply);
+    };
+    AddThrough<Request, Plan, Response>(method, LaterDoorOf(method, Deadline::kChecked), planner, start);
+  }
+
+  // For the members of a set, which can be in any queue. `Call` is made from the caller's SetMemberReader, the request,
+  // the plan and the response. Its `Read` and `Reply` are as in ReadCall; one without `Reply` is a view.
+  template <typename Call, typename Request, typename Plan, typename Response>
+  void OnSetMembers(const char* method, Planner<Request, Plan> planner) {
+    const auto start = [](const Arrival& arrival, const Request& request, Plan&& plan, Response* response) {
+      const auto call = std::make_shared<Call>(SetMemberReader(arrival.env->backend, arrival.permit), request,
+                                               std::move(plan), response);
+      const auto read = [call](std::string* command) { return call->Read(command); };
+      if constexpr (requires { request.consistency(); }) {
+        return ReadCall::StartView(arrival, request.consistency(), response, read);
+      } else {
+        const auto reply = [call](const storage::v1::CommandResult& result) { return call->Reply(result); };
+        return ReadCall::Start(arrival, v1::READ_CONSISTENCY_LINEARIZABLE, read, reply);
+      }
     };
     AddThrough<Request, Plan, Response>(method, LaterDoorOf(method, Deadline::kChecked), planner, start);
   }
@@ -308,7 +327,7 @@ class EntryService final : public MethodTable {
 };
 
 // Each is in the file of its service. Those for groups, causes, the history and for changing a queue belong to
-// AdminService.
+// AdminService, and those for members to SetService.
 void AddQueueMethods(EntryService* service);
 void AddRevokeMethods(EntryService* service);
 void AddAdminMethods(EntryService* service);
@@ -320,6 +339,7 @@ void AddFindMethods(EntryService* service);
 void AddHistoryMethods(EntryService* service);
 void AddScheduleMethods(EntryService* service);
 void AddSetMethods(EntryService* service);
+void AddSetMemberMethods(EntryService* service);
 void AddBroadcastMethods(EntryService* service);
 void AddClusterMethods(EntryService* service);
 void AddWorkerMethods(EntryService* service);

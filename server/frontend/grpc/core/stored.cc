@@ -17,6 +17,11 @@ template <>
 struct StoredKind<storage::v1::SchedulePage> {
   static constexpr auto kRead = &LocalReads::ListSchedules;
   static constexpr auto kNotFound = &ScheduleNotFound;
+  static absl::StatusOr<storage::v1::SchedulePage> ReadOne(LocalReads& reads, const std::string& name) {
+    absl::StatusOr<storage::v1::SchedulePage> page = reads.ListSchedules(name, 1);
+    if (page.ok() && !page->schedules().empty() && page->schedules(0).name() != name) page->clear_schedules();
+    return page;
+  }
   static auto& ItemsOf(storage::v1::SchedulePage* page) { return *page->mutable_schedules(); }
   static const std::string& QueueOf(const storage::v1::ScheduleState& of) { return of.schedule().enqueue().queue(); }
 };
@@ -26,6 +31,7 @@ template <>
 struct StoredKind<storage::v1::SetPage> {
   static constexpr auto kRead = &LocalReads::ListSets;
   static constexpr auto kNotFound = &SetNotFound;
+  static auto ReadOne(LocalReads& reads, const std::string& name) { return reads.GetSet(name); }
   static auto& ItemsOf(storage::v1::SetPage* page) { return *page->mutable_sets(); }
   static const std::string& QueueOf(const storage::v1::SetState& of) { return of.queue(); }
 };
@@ -35,10 +41,10 @@ struct StoredKind<storage::v1::SetPage> {
 template <typename Page>
 grpc::Status Stored<Page>::Find(Backend* backend, const Permit& permit, const std::string& name, Page* found) {
   using Kind = StoredKind<Page>;
-  absl::StatusOr<Page> page = (backend->reads().*Kind::kRead)(name, 1);
+  absl::StatusOr<Page> page = Kind::ReadOne(backend->reads(), name);
   if (!page.ok()) return ReadError(page.status(), "");
   const auto& items = Kind::ItemsOf(&*page);
-  if (items.empty() || items[0].name() != name) return ToGrpcStatus(Kind::kNotFound(name));
+  if (items.empty()) return ToGrpcStatus(Kind::kNotFound(name));
   if (const Refusal refusal = permit.Check(Kind::QueueOf(items[0]))) {
     permit.LogDenied(Kind::QueueOf(items[0]));
     return ToGrpcStatus(*refusal);

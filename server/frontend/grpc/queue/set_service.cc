@@ -1,6 +1,7 @@
 // fila.v1.SetService.
 #include <string>
 
+#include "common/text/follow_up_id.h"
 #include "server/frontend/grpc/core/entry.h"
 #include "server/frontend/shared/requests/admin_validation.h"
 #include "server/frontend/shared/requests/bounds.h"
@@ -35,6 +36,7 @@ grpc::ServerUnaryReactor* OpenSet(const Arrival& arrival, const v1::OpenSetReque
   return StartCommand(arrival, CommandClass::kNewWork, command.SerializeAsString(),
                       [&request, response](const auto& result) {
                         FillWarning(result.warning(), response);
+                        if (result.set().set().finished()) *response->mutable_warning() = SetHadFinished();
                         return AnswerSetChange(request.name(), result.set(), response);
                       });
 }
@@ -47,9 +49,21 @@ storage::v1::ChangeSetCommand* BeginSetChange(const storage::v1::SetPage& found,
   return change;
 }
 
-grpc::Status CloseSet(const storage::v1::SetPage& found, const NoPlan&, storage::v1::Command* command) {
-  BeginSetChange(found, command)->set_close(true);
+grpc::Status CloseSet(const storage::v1::SetPage& found, const v1::CloseSetRequest& request,
+                      storage::v1::Command* command) {
+  const storage::v1::SetState& set = found.sets(0);
+  if (set.from_outbox() && !set.closed() && !request.force()) return ToGrpcStatus(SetFromOutbox(set.name()));
+  storage::v1::ChangeSetCommand* change = BeginSetChange(found, command);
+  change->set_close(true);
+  change->set_accept_failures(request.accept_failures() && set.require_success());
   return grpc::Status::OK;
+}
+
+grpc::Status AnswerClose(const v1::CloseSetRequest& request, const v1::CloseSetRequest&,
+                         const storage::v1::CommandResult& result, v1::CloseSetResponse* response) {
+  const storage::v1::SetState& set = result.set().set();
+  if (set.finished() && set.done() + set.failed() == 0) *response->mutable_warning() = SetWasEmpty();
+  return AnswerSetChange(request.name(), result.set(), response);
 }
 
 grpc::Status DeleteSet(const storage::v1::SetPage& found, const NoPlan&, storage::v1::Command* command) {
@@ -57,9 +71,8 @@ grpc::Status DeleteSet(const storage::v1::SetPage& found, const NoPlan&, storage
   return grpc::Status::OK;
 }
 
-template <typename Request, typename Response>
-grpc::Status AnswerSetEnd(const Request& request, const NoPlan&, const storage::v1::CommandResult& result,
-                          Response* response) {
+grpc::Status AnswerDelete(const v1::DeleteSetRequest& request, const NoPlan&, const storage::v1::CommandResult& result,
+                          v1::DeleteSetResponse* response) {
   return AnswerSetChange(request.name(), result.set(), response);
 }
 
@@ -77,22 +90,28 @@ void ListSets(const storage::v1::SetPage& page, v1::ListSetsResponse* response) 
 }  // namespace
 
 void AddSetMethods(EntryService* service) {
-  const auto check_name = [](const auto& request, const ApiSettings&, NoPlan*) {
-    return CheckSetName(request.name(), "name");
+  const auto check_close = [](const v1::CloseSetRequest& request, const ApiSettings&, v1::CloseSetRequest* plan) {
+    Refusal refusal = CheckSetOrFollowUp(request.name());
+    if (!refusal) *plan = request;
+    return refusal;
+  };
+  const auto check_delete = [](const v1::DeleteSetRequest& request, const ApiSettings&, NoPlan*) {
+    return CheckSetOrFollowUp(request.name());
   };
   const auto check_get = [](const v1::GetSetRequest& request, const ApiSettings&, NoPlan*) {
-    const Refusal refusal = CheckSetName(request.name(), "name");
+    const Refusal refusal = CheckSetOrFollowUp(request.name());
     return refusal ? refusal : CheckConsistency(request.consistency());
   };
   const auto check_list = [](const v1::ListSetsRequest& request, const ApiSettings&, uint32_t* page_size) {
-    return CheckPageOfNames(request.page_size(), request.page_token(), request.consistency(), page_size);
+    const std::string name = SetNumberIn(request.page_token()) == 0 ? request.page_token() : "";
+    return CheckPageOfNames(request.page_size(), name, request.consistency(), page_size);
   };
   service->Unary("OpenSet", &PlanOpenSet, &OpenSet);
-  service->ChangeStored("CloseSet", check_name, &CloseSet, &AnswerSetEnd<v1::CloseSetRequest, v1::CloseSetResponse>);
+  service->ChangeStored("CloseSet", check_close, &CloseSet, &AnswerClose);
   service->GetStored<v1::GetSetRequest>("GetSet", check_get, &GetSet);
   service->ListStored<v1::ListSetsRequest, uint32_t>("ListSets", check_list, &ListSets);
-  service->ChangeStored("DeleteSet", check_name, &DeleteSet,
-                        &AnswerSetEnd<v1::DeleteSetRequest, v1::DeleteSetResponse>);
+  service->ChangeStored("DeleteSet", check_delete, &DeleteSet, &AnswerDelete);
+  AddSetMemberMethods(service);
 }
 
 }  // namespace fila::api

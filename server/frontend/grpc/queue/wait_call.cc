@@ -133,13 +133,15 @@ grpc::Status WaitCall::Read() {
     return grpc::Status::OK;
   }
   absl::StatusOr<storage::v1::TaskPage> ended = env_->backend->reads().GetTask(queue_, task_id_);
-  if (ended.ok() && ended->tasks().empty()) {
-    if (Authorize(permit_.caller, security::Permission::kStatus, queue_))
-      return ToGrpcStatus(TaskNotRemembered(queue_, task_id_));
-    ended = FindEvenKept(env_->backend, {.queue = queue_, .task_id = task_id_});
-  }
+  const auto is_unknown = [&ended] { return ended.ok() && ended->tasks().empty(); };
+  const bool sees_history = is_unknown() && !Authorize(permit_.caller, security::Permission::kStatus, queue_);
+  if (sees_history) ended = FindEvenKept(env_->backend, {.queue = queue_, .task_id = task_id_});
+  if (is_unknown()) ended = env_->backend->reads().GetEndedMember(queue_, task_id_);
   if (!ended.ok()) return ReadError(ended.status(), queue_);
-  if (ended->tasks().empty()) return ToGrpcStatus(NotEvenKept(env_->backend, queue_, task_id_));
+  if (is_unknown()) {
+    return ToGrpcStatus(sees_history ? NotEvenKept(env_->backend, queue_, task_id_)
+                                     : TaskNotRemembered(queue_, task_id_));
+  }
   storage::v1::TaskDetails* task = ended->mutable_tasks(0);
   const bool cancelled = task->state() == storage::v1::TASK_STATE_CANCELLED;
   if (!cancelled && task->state() != storage::v1::TASK_STATE_ENDED) return grpc::Status::OK;  // added just now

@@ -211,8 +211,9 @@ Json PayloadFormParameter() {
 
 // Whether a call fails without a body. Those that work with all fields at their defaults are few.
 bool NeedsBody(const MethodDescriptor& method) {
-  for (const char* name : {"Dequeue", "PauseQueue", "ResumeQueue", "PurgeQueue", "PauseSchedule", "ResumeSchedule",
-                           "RunSchedule", "CloseSet", "TransferLeadership", "VerifyReplicas", "CatchUpClock"}) {
+  for (const char* name :
+       {"Dequeue", "PauseQueue", "ResumeQueue", "PurgeQueue", "PauseSchedule", "ResumeSchedule", "RunSchedule",
+        "CloseSet", "CancelSetMembers", "RedriveSetMembers", "TransferLeadership", "VerifyReplicas", "CatchUpClock"}) {
     if (method.name() == name) return false;
   }
   return true;

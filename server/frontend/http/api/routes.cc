@@ -3,6 +3,8 @@
 #include <charconv>
 #include <optional>
 
+#include "common/text/follow_up_id.h"
+
 namespace fila::rest {
 namespace {
 
@@ -21,7 +23,8 @@ std::optional<std::map<std::string, std::string>> Fields(std::string_view patter
     const size_t end = pattern.empty() ? path.size() : path.find(pattern[0]);
     const std::string_view value = path.substr(0, end);
     if (end == std::string_view::npos || value.empty()) return std::nullopt;
-    if (!IsFreeText(field) && value.find_first_of("/:") != std::string_view::npos) return std::nullopt;
+    const char* const ends = SetNumberIn(value) == 0 ? "/:" : "/";  // a follow-up's id can stand for its set
+    if (!IsFreeText(field) && value.find_first_of(ends) != std::string_view::npos) return std::nullopt;
     fields.emplace(field, Decode(value));
     path.remove_prefix(end);
   }

@@ -70,6 +70,11 @@ constexpr MethodRule kMethodRules[] = {
     {"fila.v1.SetService.GetSet", kEnqueue, kLaterQueue, kQuiet, "GET", "/v1/sets/{name}"},
     {"fila.v1.SetService.DeleteSet", kEnqueue, kLaterQueue, kAudited, "DELETE", "/v1/sets/{name}"},
     {"fila.v1.SetService.CloseSet", kEnqueue, kLaterQueue, kQuiet, "POST", "/v1/sets/{name}:close", "*"},
+    {"fila.v1.SetService.ListSetMembers", kEnqueue, kLaterQueue, kQuiet, "GET", "/v1/sets/{name}/members"},
+    {"fila.v1.SetService.CancelSetMembers", kAdmin, kLaterQueue, kAudited, "POST", "/v1/sets/{name}/members:cancel",
+     "*"},
+    {"fila.v1.SetService.RedriveSetMembers", kAdmin, kLaterQueue, kAudited, "POST", "/v1/sets/{name}/members:redrive",
+     "*"},
 
     {"fila.v1.WorkerService.ListWorkers", kMonitor, Scope::kQueueOrAll, kQuiet, "GET", "/v1/workers"},
 

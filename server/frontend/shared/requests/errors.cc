@@ -213,7 +213,8 @@ Error SetNotFound(std::string_view name) {
   return {.code = StatusCode::NOT_FOUND,
           .reason = "SET_NOT_FOUND",
           .message = absl::StrCat("There is no set ", Quoted({name.data(), name.size()}),
-                                  ". A set is forgotten 10 minutes after it has finished, or when it is abandoned."),
+                                  ". A set is forgotten 10 minutes after its follow-up task has ended, or when it is "
+                                  "abandoned."),
           .metadata = {{"set", std::string(name)}}};
 }
 
@@ -221,6 +222,22 @@ Error SetDiffers(std::string_view name) {
   return {.code = StatusCode::ALREADY_EXISTS,
           .reason = "SET_DIFFERS",
           .message = "A set with this name exists, but with another follow-up task or other options. Use another name.",
+          .metadata = {{"set", std::string(name)}}};
+}
+
+Error SetHasOnlyCounts(std::string_view name) {
+  return {.code = StatusCode::FAILED_PRECONDITION,
+          .reason = "SET_HAS_ONLY_COUNTS",
+          .message = "This set was opened before the upgrade to 0.7.0, so it has counts, but no list of its members.",
+          .metadata = {{"set", std::string(name)}}};
+}
+
+Error SetFromOutbox(std::string_view name) {
+  return {.code = StatusCode::FAILED_PRECONDITION,
+          .reason = "SET_FROM_OUTBOX",
+          .message =
+              "This set was opened through an outbox, and members may still be in that table. Close it with a row "
+              "there too, or use `force`.",
           .metadata = {{"set", std::string(name)}}};
 }
 

@@ -72,6 +72,11 @@ class LocalReads {
   virtual absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string& from, int schedules_max) = 0;
   // The same for sets.
   virtual absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) = 0;
+  // These three are as in server/queue/views/set_views.h.
+  virtual absl::StatusOr<storage::v1::SetPage> GetSet(const std::string& name) = 0;
+  virtual absl::StatusOr<storage::v1::MemberPage> ListMembers(const storage::v1::MemberQuery& query) = 0;
+  virtual absl::StatusOr<storage::v1::TaskPage> GetEndedMember(const std::string& queue,
+                                                               const std::string& task_id) = 0;
   // Returns a page of groups by name, starting at `from`.
   virtual absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string& queue, const std::string& from) = 0;
   // Returns tasks that have not ended, or those of the history, with ages at the current cluster time.

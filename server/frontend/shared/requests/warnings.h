@@ -12,6 +12,9 @@ namespace fila::api {
 
 // Empty also for a kind that only a newer leader knows.
 std::optional<v1::TaskWarning> WarningOf(storage::v1::WarningKind kind);
+// For an open that finds its set finished, and a close that finishes one without members.
+v1::TaskWarning SetHadFinished();
+v1::TaskWarning SetWasEmpty();
 
 template <typename Answer>
 void FillWarning(storage::v1::WarningKind kind, Answer* answer) {

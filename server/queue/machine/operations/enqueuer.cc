@@ -245,15 +245,17 @@ void Enqueuer::AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t 
   if (use.kind == IdUse::Kind::kRedrive) {
     Redrive(queue, command, task, set.has_value() ? &*set : nullptr, &first);
     AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_REPEATED, &first);
-    return AddWarning(outcome, position, WarningOfRedriven(ledger_.uncounted(), task, first));
+    AddWarning(outcome, position, WarningOfRedriven(ledger_.uncounted(), task, first));
+    Share(queue, command, task);
+    return;
   }
   TaskRow row;
   row.brought_back = use.kind == IdUse::Kind::kReuse && debouncer_.Handles(task);
   row.content_bytes = bytes;
   row.content_hash = hash;
-  if (set.has_value()) row.member_of = sets_.Join(&*set);
+  if (set.has_value()) states_.memberships().Join(&*set, {*queue, task.task_id, &row});
   if (task.redriven != nullptr) {
-    row.member_of = sets_.Rejoin(task.redriven->failed_in);
+    states_.memberships().TakeOver(*task.redriven, {*queue, task.task_id, &row});
     row.replace_key = task.redriven->replace_key;
     row.checkpoint = task.redriven->checkpoint;
   }
@@ -273,8 +275,24 @@ void Enqueuer::AddKnownTask(CachedQueue* queue, const EnqueueView& command, uint
   AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE, &first);
   const bool is_over = first.state == TaskState::kDead || StateOf(first) == storage::v1::TASK_STATE_CANCELLED;
   outcome->mutable_exceptions()->rbegin()->set_needs_no_run(is_over && entry_.version >= kApplyVersionOfReusedIds);
-  AddWarning(outcome, position, WarningOfDuplicate(ledger_.uncounted(), task, first, entry_.now_us, entry_.version));
+  TaskToAddView unmet = task;  // what the call asks for, and may not get
+  if (StateOf(first) != storage::v1::TASK_STATE_CANCELLED && Share(queue, command, task)) unmet.set = {};
+  AddWarning(outcome, position, WarningOfDuplicate(ledger_.uncounted(), unmet, first, entry_.now_us, entry_.version));
   ids_.NoteDuplicate(queue, task, use, first);
+}
+
+bool Enqueuer::Share(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task) {
+  if (task.set.empty() || entry_.version < kApplyVersionOfSetMembers) return false;
+  SetState set;
+  if (!FindSetToJoin(task.set, command.call, &set) || !set.lists_members()) return false;
+  TaskRow row;
+  if (!FindTask(ledger_.table(), queue->row, task.task_id, &key_, &row_bytes_, &row)) return false;
+  if (StateOf(row) == storage::v1::TASK_STATE_CANCELLED) return false;
+  if (!states_.memberships().Share(&set, {*queue, task.task_id, &row})) return true;
+  queues_.Touch(queue);
+  queue->row.had_members = true;
+  states_.Rewrite(*queue, task.task_id, row);
+  return true;
 }
 
 // It keeps its receipt, place and lane, and what is known of its attempts.
@@ -283,7 +301,7 @@ void Enqueuer::Redrive(CachedQueue* queue, const EnqueueView& command, const Tas
   row->call = command.call;
   row->request = task.request;
   row->time_limit_us = std::max<int64_t>(task.time_limit_us, 0);
-  if (set != nullptr) {
+  if (set != nullptr && !set->lists_members()) {
     const bool was_member = set->number() == row->died_in || set->number() == row->failed_in;
     row->member_of = was_member ? sets_.Rejoin(set->number()) : sets_.Join(set);
   }
@@ -371,7 +389,7 @@ void Enqueuer::AddFollowUp(SetState* set) {
   task.headers_size = enqueue_.headers.size();
   TaskRow row;
   row.follow_up_of = set->number();
-  row.member_of = set->parent_number();
+  states_.memberships().FollowUp(*set, {*queue, task.task_id, &row});
   row.content_hash = set->definition_hash();
   row.content_bytes = kept.content_bytes + ContentBytes(TraceOf(task, entry_.version), enqueue_.headers, {});
   AdmitTask(queue, enqueue_, task, &row);

@@ -89,7 +89,9 @@ class Enqueuer {
   // Answers for a task whose id stays with `first`.
   void AddKnownTask(CachedQueue* queue, const EnqueueView& command, uint32_t position, const IdUse& use,
                     const TaskRow& first, storage::v1::EnqueueOutcome* outcome);
-  // Lets the dead letter `row` run again, with the task's times, and in its set unless that is null.
+  // Makes the task that has this one's id a member of its set. Returns false if that set can't share tasks, or takes none.
+  bool Share(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task);
+  // Lets the dead letter `row` run again, with the task's times. If its `set` has only counts, it joins that.
   void Redrive(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, storage::v1::SetState* set,
                TaskRow* row);
   // Adds a task that nothing stands against. `row` has its content's size and hash, and its sets.

@@ -40,7 +40,8 @@ void Sweeper::Plan(uint32_t queue) {
 
 int64_t Sweeper::NextUs() const {
   const bool reviews = meta_.retry_review.has_value() || meta_.failure_review.has_value();
-  if (meta_.sweeping.empty() && meta_.sweeps == 0 && !reviews) return kNever;
+  const bool of_sets = meta_.set_sweeps != 0 || meta_.member_news != 0;
+  if (meta_.sweeping.empty() && meta_.sweeps == 0 && !reviews && !of_sets) return kNever;
   return (meta_.applied.cluster_time_us / kSweepEveryUs + 1) * kSweepEveryUs;
 }
 
@@ -54,6 +55,7 @@ void Sweeper::Sweep() {
   }
   failure_review_.Step();
   retry_review_.Step();
+  states_.memberships().Step();
   for (const uint32_t queue : std::exchange(meta_.sweeping, {})) Plan(queue);
   // The queues take turns. Otherwise a set whose members were purged would wait for millions of other tasks.
   const Work before = ledger_.work();

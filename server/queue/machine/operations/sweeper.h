@@ -1,6 +1,6 @@
 // Deletes the rows of the tasks that a purge has removed, and of deleted queues. It goes in small steps, so that no
 // call has to wait for it. The same steps bring new settings to the groups, lanes and tasks of a large queue, and take
-// old tasks out of its history. They also pace the review of older retries.
+// old tasks out of its history. They also pace the review of older retries, and the work that sets have left.
 #ifndef FILA_SERVER_QUEUE_MACHINE_OPERATIONS_SWEEPER_H_
 #define FILA_SERVER_QUEUE_MACHINE_OPERATIONS_SWEEPER_H_
 

@@ -8,6 +8,7 @@
 #include "server/queue/rows/attempts.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/lookup.h"
+#include "server/queue/rows/sets/set_rows.h"
 #include "server/queue/rows/wake_ups.h"
 
 namespace fila::queue {
@@ -24,6 +25,7 @@ constexpr uint64_t kTrimNumbersMax = 64;
 constexpr int64_t kHistoryWakeUpPeriodUs = 1'000'000;
 // Moved content has its task's number in the history above this, so it takes no place from other tasks.
 constexpr uint64_t kMovedPlacesFrom = uint64_t{1} << 62;
+constexpr char kErasedProblem[] = "the task was erased";
 
 // What a history shows of the task, or needs to find its rows.
 TaskRow WhatIsKept(const TaskRow& row, LeaseEnd end) {
@@ -32,6 +34,7 @@ TaskRow WhatIsKept(const TaskRow& row, LeaseEnd end) {
   task.last_end = end;
   task.apart = row.apart;
   task.follow_up_of = row.follow_up_of;
+  task.member = row.member;
   task.index = row.index;
   task.enqueued_us = row.enqueued_us;
   task.sequence = row.sequence;
@@ -193,13 +196,22 @@ uint64_t History::Erase(const storage::v1::EraseCommand& command) {
 
 void History::EraseResult(const CachedQueue& queue, const KeptRow& kept) {
   const TaskRow task = DecodeTask(kept.task);
+  if (task.result.empty()) return;
   TaskRow row;
-  if (task.result.empty() || !FindRows(ledger_.table(), queue.row.number, kept.task_id, &key_, &task_, &row)) {
-    return;
+  const bool remembered = FindRows(ledger_.table(), queue.row.number, kept.task_id, &key_, &task_, &row) &&
+                          row.sequence == task.sequence;  // or a newer task has the id
+  // A task that first joined a set after its end has no number in the history.
+  uint64_t member = task.member;
+  if (member == 0 && queue.row.had_members) member = FindEndedMember(ledger_.table(), queue.row.number, kept.task_id);
+  storage::v1::MemberRecord record;
+  if (member != 0 && FindMemberRecord(ledger_.table(), member, &record) && record.result() == task.result) {
+    record.clear_result();
+    record.set_result_problem(kErasedProblem);
+    PutMemberRecord(member, record, &ledger_);
   }
-  if (row.sequence != task.sequence) return;  // a newer task has the id
+  if (!remembered) return;
   row.result = {};
-  row.result_problem = "the task was erased";
+  row.result_problem = kErasedProblem;
   ledger_.Put(TaskKey(queue.row.number, kept.task_id, &key_), Encoded(row, &value_));
 }
 

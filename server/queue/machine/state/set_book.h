@@ -1,4 +1,5 @@
-// Keeps the sets and counts their members (docs/internals/task-rules.md, Sets). Their commands are in task_set.cc.
+// Keeps the sets, and lists and counts their members (docs/internals/task-rules.md, Sets). Their commands are in
+// task_set.cc, and memberships.h tells them what happens to their tasks.
 //
 // A set inside another is a member of it from the moment it is opened, and hands that on to its follow-up task. The
 // outer set must exist first, so there are no cycles. Finishing a set ends no member, so nothing cascades.
@@ -21,7 +22,7 @@
 
 namespace fila::queue {
 
-// How long a set keeps its name after it has finished.
+// How long a set keeps its name after it has finished, and its members after its follow-up task has ended.
 inline constexpr int64_t kFinishedSetKeptUs = 600'000'000;
 // What a set tells its follow-up task: its name, and how many members are done and have failed.
 inline constexpr std::array<std::string_view, 3> kSetHeaders = {"fila-set", "fila-set-done", "fila-set-failed"};
@@ -32,6 +33,7 @@ class SetBook {
   SetBook(const AppliedEntry& entry, Ledger& ledger, MetaRow& meta) : entry_(entry), ledger_(ledger), meta_(meta) {}
 
   bool Find(std::string_view name, storage::v1::SetState* set);
+  bool FindByNumber(uint64_t number, storage::v1::SetState* set);
   bool FindUnfinished(std::string_view name, storage::v1::SetState* set);
   // The number of the set, if a duplicate that names it must be its member; else 0. Only apply version 8 asks that.
   uint64_t RequiredSet(std::string_view name);
@@ -42,11 +44,20 @@ class SetBook {
   // These two leave it to the caller to store the set. Finish it once its follow-up task is added.
   void Close(storage::v1::SetState* set);
   void Finish(storage::v1::SetState* set);
-  // If it has not finished, it fails as a member of its parent.
+  // Plans to forget a set that lists its members.
+  void NoteEndOfFollowUp(uint64_t number);
+  // If it has not finished, it fails as a member of its parent. Its members' rows are left to a sweep.
   void Forget(storage::v1::SetState* set);
   // Forgets the set if its time has come.
   void Look(std::string_view name);
 
+  // Stores a member of a set that lists them, and changes the counts. `before`: its state as the set last knew it.
+  void PutMember(storage::v1::SetState* set, uint64_t member, const storage::v1::StoredMembership& membership,
+                 storage::v1::MemberState before);
+  void DropMember(storage::v1::SetState* set, uint64_t member, storage::v1::MemberState before);
+
+  // The next three are for the sets of older versions, which have only counts. Leave and Rejoin ignore other sets.
+  //
   // Counts a new member, and returns the set's number.
   uint64_t Join(storage::v1::SetState* set);
   // Counts a member as done if it was acked, else as failed. Returns whether a redrive would make it count again.
@@ -57,7 +68,14 @@ class SetBook {
   std::vector<std::string> TakeEmptied() { return std::exchange(emptied_, {}); }
 
  private:
-  bool FindByNumber(uint64_t number, storage::v1::SetState* set);
+  // Moves a member from one count to another, and stores the set.
+  void Recount(storage::v1::SetState* set, storage::v1::MemberState before, storage::v1::MemberState after);
+  // For an open that finds its name taken.
+  storage::v1::SetStatus Compare(const storage::v1::SetState& set, const storage::v1::SetDefinition& definition);
+  // Lets a finished set go on under the id of its follow-up task.
+  void GiveUpName(storage::v1::SetState* set);
+  void JoinParent(storage::v1::SetState* set, storage::v1::SetState* parent);
+  void FailInParent(const storage::v1::SetState& set);
   // Moves the set's due row to its `forget_us`.
   void PlanLook(storage::v1::SetState* set);
   // Call these before a set that has changed is stored: one that has not finished, or one that just has.

@@ -31,19 +31,23 @@ void TaskStates::ChangeExpiry(CachedQueue* queue, std::string_view task_id, Task
   ClearExpiry(row);
   if (expires_us != 0) SetExpiry(*queue, task_id, expires_us, row);
   row->ttl_of_queue = expires_us != 0 && row->state != TaskState::kDead;
-  const bool untouched = row->state == TaskState::kReady && row->token == 0;
-  if (untouched && row->in_line) {
+  Rewrite(*queue, task_id, *row);
+}
+
+void TaskStates::Rewrite(const CachedQueue& queue, std::string_view task_id, const TaskRow& row) {
+  const bool untouched = row.state == TaskState::kReady && row.token == 0;
+  if (untouched && row.in_line) {
     std::string bytes;
-    ledger_.Get(SequenceKey(RowKind::kLine, queue->row.number, row->sequence, &key_), &bytes);
+    ledger_.Get(SequenceKey(RowKind::kLine, queue.row.number, row.sequence, &key_), &bytes);
     task_value_.clear();
-    Encode(*row, &task_value_);
+    Encode(row, &task_value_);
     value_.clear();
     EncodeFirstRow(task_id, task_value_, &value_);
     ledger_.Delete(key_);  // never overwritten (IsPutOnce)
     return ledger_.Put(key_, value_.append(ContentIn(bytes)));
   }
-  Put(*queue, task_id, *row);
-  if (untouched && row->lane != 0) ready_.DropCopy(task_id, *row);
+  Put(queue, task_id, row);
+  if (untouched && row.lane != 0) ready_.DropCopy(task_id, row);
 }
 
 void TaskStates::IndexOldRetry(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
@@ -115,6 +119,7 @@ void TaskStates::CountNew(CachedQueue* queue, TaskRow* row) {
   NoteEvent(*queue, TaskEvent::kAdded, hints_);
   queues_.Touch(queue);
   queue->row.bytes += row->content_bytes;
+  if (row->member != 0) queue->row.had_members = true;
   if (entry_.version >= kApplyVersionOfAddedCounts) ++queue->row.added;
 }
 
@@ -178,7 +183,6 @@ void TaskStates::Revive(CachedQueue* queue, std::string_view task_id, TaskRow* r
   ClearExpiry(row);
   if (again != nullptr) StartTtl(*queue, *again, due_us, row);
   row->takes_late_ack = row->no_retry = false;
-  row->died_in = 0;
   if (row->attempt == 0) ledger_.Delete(SequenceKey(RowKind::kAttempts, queue->row.number, row->sequence, &key_));
   row->attempts_forgiven = row->attempt;
   if (entry_.version >= kApplyVersionOfFreshRedrives) {
@@ -186,8 +190,7 @@ void TaskStates::Revive(CachedQueue* queue, std::string_view task_id, TaskRow* r
     row->released.clear();
     row->due_us = 0;  // left over if its ttl ended during a delay
   }
-  const uint64_t failed_in = std::exchange(row->failed_in, 0);
-  if (row->member_of == 0) row->member_of = sets_.Rejoin(failed_in);
+  memberships_.Revive({*queue, task_id, row});
   ++hints_.counts.redriven;
   if (due_us <= entry_.now_us) return MakeReady(queue, task_id, row);
   if (entry_.version >= kApplyVersionOfSlowRedrives) row->last_end = LeaseEnd::kNone;
@@ -197,6 +200,7 @@ void TaskStates::Revive(CachedQueue* queue, std::string_view task_id, TaskRow* r
 void TaskStates::MoveOut(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
   Leave(queue, row);
   if (entry_.version >= kApplyVersionOfOutrunDead) keys_.Forget(*queue, task_id, row);
+  Memberships::LetGo(row);
   row->replace_key.clear();                                                 // or its id would be kept
   Retire(queue, task_id, row, LeaseEnd::kCancelled, /*in_history=*/false);  // it has not ended, but moved
   // Its id is free here, so that it can come back.
@@ -314,9 +318,7 @@ void TaskStates::MarkDead(CachedQueue* queue, std::string_view task_id, TaskRow*
   if (!row->outrun_by.empty() && entry_.version >= kApplyVersionOfOutrunDead) {
     return EndAsReplaced(queue, task_id, row, std::string(row->outrun_by));
   }
-  const uint64_t set = std::exchange(row->member_of, 0);
-  if (sets_.Leave(set, row->last_end)) row->failed_in = set;
-  if (entry_.version >= kApplyVersionOfLateAcks) row->died_in = set;
+  memberships_.Die({*queue, task_id, row});
   keys_.NoteDeath(*queue, task_id, row);
   ClearExpiry(row);
   const int64_t retention_us = queue->settings.dead_retention_us();
@@ -382,7 +384,7 @@ void TaskStates::Retire(CachedQueue* queue, std::string_view task_id, TaskRow* r
   const bool removed = IsRemoved(queue->row, *row);
   --meta_.task_count;
   queue->row.bytes -= row->content_bytes;
-  sets_.Leave(std::exchange(row->member_of, 0), end);
+  memberships_.End({*queue, task_id, row}, end);
   keys_.Forget(*queue, task_id, row);
   ForgetRevocable({number, task_id}, row, &ledger_);
   ClearExpiry(row);

@@ -36,6 +36,7 @@
 #include "server/queue/machine/state/key_index.h"
 #include "server/queue/machine/state/lanes.h"
 #include "server/queue/machine/state/lease_book.h"
+#include "server/queue/machine/state/memberships.h"
 #include "server/queue/machine/state/ready_index.h"
 #include "server/queue/machine/state/set_book.h"
 #include "server/queue/outcome.h"
@@ -66,9 +67,11 @@ class TaskStates {
         lanes_(lanes),
         ready_(ready),
         leases_(leases),
-        sets_(sets),
+        memberships_(entry, ledger, meta, sets),
         keys_(keys),
         history_(history) {}
+
+  Memberships& memberships() { return memberships_; }
 
   // Returns false if there is no such task. The row's views are valid until the next call.
   bool Find(const CachedQueue& queue, std::string_view task_id, TaskRow* row) const {
@@ -77,6 +80,8 @@ class TaskStates {
   bool FindIn(const Table& table, const CachedQueue& queue, std::string_view task_id, TaskRow* row) const;
   // Stores a task that stays in its state.
   void Put(const CachedQueue& queue, std::string_view task_id, const TaskRow& row);
+  // The same for one that may never have been delivered, so that its state can have a copy, or be in the line.
+  void Rewrite(const CachedQueue& queue, std::string_view task_id, const TaskRow& row);
   // Stores a task with a time that comes from its queue's settings, or with 0. It stays in its state.
   void ChangeExpiry(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t expires_us);
   // Adds a task of an older version to the index of retries, if it belongs there. It stays in its state.
@@ -138,7 +143,7 @@ class TaskStates {
   Lanes& lanes_;
   ReadyIndex& ready_;
   LeaseBook& leases_;
-  SetBook& sets_;
+  Memberships memberships_;
   KeyIndex& keys_;
   History& history_;
   mutable std::string key_;

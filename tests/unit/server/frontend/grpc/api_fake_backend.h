@@ -192,6 +192,13 @@ class FakeBackend : public Backend, public LocalReads {
   absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string&, const std::string& from) override {
     return group_pages.contains(from) ? group_pages.at(from) : storage::v1::GroupPage();
   }
+  absl::StatusOr<storage::v1::SetPage> GetSet(const std::string&) override { return storage::v1::SetPage(); }
+  absl::StatusOr<storage::v1::MemberPage> ListMembers(const storage::v1::MemberQuery&) override {
+    return storage::v1::MemberPage();
+  }
+  absl::StatusOr<storage::v1::TaskPage> GetEndedMember(const std::string&, const std::string&) override {
+    return storage::v1::TaskPage();
+  }
   absl::StatusOr<storage::v1::SetPage> ListSets(const std::string&, int) override { return storage::v1::SetPage(); }
   absl::StatusOr<HolderPage> ListHolders(const std::string&) override { return HolderPage(); }
   absl::StatusOr<LeasePage> ListLeases(const std::string&, const std::string&) override { return LeasePage(); }

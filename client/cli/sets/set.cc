@@ -11,6 +11,7 @@
 #include "client/cli/base/table.h"
 #include "client/cli/queues/caller_trace.h"
 #include "client/cli/queues/notes.h"
+#include "client/cli/sets/members.h"
 #include "common/proto/proto_time.h"
 #include "fila/pages.h"
 
@@ -28,6 +29,9 @@ struct SetSettings {
   absl::Duration abandon_after = absl::ZeroDuration();  // zero: the node decides
   std::string parent;
   bool count_redriven = false;
+  bool require_success = false;
+  bool accept_failures = false;
+  bool force = false;
 };
 
 std::string SetStateOf(const v1::TaskSet& set) {
@@ -52,8 +56,15 @@ std::string SetFacts(const v1::GetSetResponse& response) {
       {"follow-up", absl::StrCat(set.task_id(), " in queue ", set.queue())},
       {"abandon after", absl::FormatDuration(FromProto(set.abandon_after()))}};
   if (!set.parent().empty()) facts.push_back({"parent", set.parent()});
-  if (set.count_redriven()) facts.push_back({"redriven", "members count again"});
+  if (set.require_success()) facts.push_back({"requires", "success of all members"});
+  if (set.from_outbox()) facts.push_back({"opened by", "an outbox"});
   return Table(std::move(facts), Numbers::kLeft);
+}
+
+void NoteFailures(Console& console, const v1::TaskSet& set) {
+  if (set.state() != v1::SET_STATE_FAILED) return;
+  Note(console, "its follow-up task waits for all members to succeed; to see the others: fila set members ", set.name(),
+       " --state failed");
 }
 
 template <typename Request>
@@ -71,22 +82,23 @@ int RunSetOpen(const Common& common, const SetSettings& settings, Console& conso
   *request.mutable_task() = ToTask(settings.task, *payload);
   request.mutable_task()->set_set(settings.parent);
   request.set_count_redriven(settings.count_redriven);
+  request.set_require_success(settings.require_success);
   *request.mutable_abandon_after() = ToProto(settings.abandon_after);
   client::Client client(OptionsOf(common));
   CallerTrace().Stamp(request.mutable_task());
-  const absl::StatusOr<v1::OpenSetResponse> opened = client.OpenSet(request);
-  if (opened.ok() && opened->set().state() == v1::SET_STATE_FINISHED) {
-    Note(console, "nothing was opened, because this set has finished; to free its name: fila set delete ",
-         settings.name);
-  }
-  return Report<v1::OpenSetResponse>(common, console, "set open", opened, SetSummary<v1::OpenSetResponse>);
+  return Report<v1::OpenSetResponse>(common, console, "set open", client.OpenSet(request),
+                                     SetSummary<v1::OpenSetResponse>);
 }
 
 int RunSetClose(const Common& common, const SetSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
-  return Report<v1::CloseSetResponse>(common, console, "set close",
-                                      client.CloseSet(ForSet<v1::CloseSetRequest>(settings)),
-                                      SetSummary<v1::CloseSetResponse>);
+  auto request = ForSet<v1::CloseSetRequest>(settings);
+  request.set_accept_failures(settings.accept_failures);
+  request.set_force(settings.force);
+  const absl::StatusOr<v1::CloseSetResponse> closed = client.CloseSet(std::move(request));
+  const int code = Report<v1::CloseSetResponse>(common, console, "set close", closed, SetSummary<v1::CloseSetResponse>);
+  if (closed.ok()) NoteFailures(console, closed->set());
+  return code;
 }
 
 int RunSetShow(const Common& common, const SetSettings& settings, Console& console) {
@@ -99,12 +111,16 @@ int RunSetWait(const Common& common, const SetSettings& settings, Console& conso
   client::Client client(OptionsOf(common));
   const auto request = ForSet<v1::GetSetRequest>(settings);
   absl::StatusOr<v1::GetSetResponse> got = client.GetSet(request);
-  for (absl::Duration pause = kSetPollFirst; got.ok() && got->set().state() != v1::SET_STATE_FINISHED;
+  const auto is_over = [](v1::SetState state) {
+    return state == v1::SET_STATE_FINISHED || state == v1::SET_STATE_FAILED;
+  };
+  for (absl::Duration pause = kSetPollFirst; got.ok() && !is_over(got->set().state());
        pause = std::min(2 * pause, kSetPollMax)) {
     absl::SleepFor(pause);
     got = client.GetSet(request);
   }
   const int code = Report<v1::GetSetResponse>(common, console, "set wait", got, SetSummary<v1::GetSetResponse>);
+  if (got.ok()) NoteFailures(console, got->set());
   return got.ok() && got->set().failed() > 0 ? kExitFailed : code;
 }
 
@@ -147,11 +163,12 @@ void DeclareSet(Command fila) {
   const Command set = fila.Group("set", "add a follow-up task when many others have ended");
   const auto add = [&](const char* name, const char* help, Command::Runner<SetSettings> run) {
     const Command command = set.Add(name, help, to, run);
-    command.Text("name", to.name, "name of the set", SetProblem).Type("SET").Required();
+    DeclareSetName(command, to.name);
     return command;
   };
   const Command open =
-      add("open", "open a set, and describe its follow-up task; tasks join with enqueue --set", RunSetOpen);
+      set.Add("open", "open a set, and describe its follow-up task; tasks join with enqueue --set", to, RunSetOpen);
+  open.Text("name", to.name, "name of the set", SetProblem).Type("SET").Required();
   open.Text("--payload,payload", to.payload, "the payload of the follow-up task; - reads it from stdin");
   open.Queue("--queue", to.queue, "queue of the follow-up task [default]");
   DeclareTaskFields(open, to.task);
@@ -160,17 +177,20 @@ void DeclareSet(Command fila) {
                 kScheduleMax);
   open.Text("--parent", to.parent, "make the follow-up task a member of this other set, from now on", SetProblem)
       .Type("SET");
-  open.Flag("--count-redriven", to.count_redriven,
-            "wait again for a dead member that is redriven before the set has finished");
+  open.Flag("--require-success", to.require_success, "add the follow-up task only once all members are done");
+  open.Flag("--count-redriven", to.count_redriven, "wait again for redriven members, as all sets do from 0.7.0 on");
   open.Check([&to](const Console&) {
     if (to.parent.empty() || to.task.replace_key.empty()) return "";
     return "--replace-key: can't be used with --parent, because a replaced member would count as failed";
   });
-  add("close", "let a set finish as soon as all its members have ended", RunSetClose);
+  const Command close = add("close", "let a set finish as soon as all its members have ended", RunSetClose);
+  close.Flag("--accept-failures", to.accept_failures, "let it finish although it requires success");
+  close.Flag("--force", to.force, "close a set that an outbox has opened, although rows for it may still come");
   add("show", "show a set with its counts", RunSetShow);
-  add("wait", "wait until a set has finished; exit code 1 if a member failed", RunSetWait);
+  add("wait", "wait until a set has finished or failed; exit code 1 if a member failed", RunSetWait);
   set.Add("list", "show all sets", RunSetList);
-  add("delete", "forget a set without adding its follow-up task; its members stay", RunSetDelete);
+  DeclareSetMembers(set);
+  add("delete", "forget a set and its results, without adding its follow-up task; its members stay", RunSetDelete);
 }
 
 }  // namespace fila::cli

@@ -1,0 +1,23 @@
+// Facts about sets and their members that the queue and the services both need.
+#ifndef FILA_SERVER_COMMON_TASKS_SET_STATES_H_
+#define FILA_SERVER_COMMON_TASKS_SET_STATES_H_
+
+#include <cstdint>
+
+#include "fila/storage/v1/set.pb.h"
+
+namespace fila {
+
+// How many levels of inner sets a cancel or redrive reaches. It bounds the token of a page.
+inline constexpr int kInnerSetLevelsMax = 32;
+// The most members that one command cancels or redrives.
+inline constexpr int kChangedMembersMax = 1000;
+
+// Whether only its failed members keep the set from finishing.
+inline bool HasFailed(const storage::v1::SetState& set) {
+  return set.closed() && !set.finished() && set.pending() == 0 && set.require_success() && set.failed() > 0;
+}
+
+}  // namespace fila
+
+#endif  // FILA_SERVER_COMMON_TASKS_SET_STATES_H_
