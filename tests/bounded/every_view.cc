@@ -11,6 +11,7 @@
 #include "server/queue/views/lease_views.h"
 #include "server/queue/views/outline_view.h"
 #include "server/queue/views/revocation_views.h"
+#include "server/queue/views/set_views.h"
 #include "server/queue/views/stall_views.h"
 #include "server/queue/views/views.h"
 #include "server/queue/views/wait_causes.h"
@@ -70,6 +71,20 @@ void RunViews(CountedMachine* machine) {
     ReadRevocations(table, query);
   });
   machine->View("view of sets", [](const Table& table) { ReadSets(table, "", 100); });
+  machine->View("view of an ended member", [](const Table& table) { ReadEndedMember(table, "q", Numbered(0)); });
+  for (const auto state : {storage::v1::MEMBER_STATE_DONE, storage::v1::MEMBER_STATE_CANCELLED}) {
+    machine->View("view of members", [state](const Table& table) {
+      const storage::v1::SetPage page = ReadSet(table, Numbered(0));
+      if (page.sets().empty()) return;
+      storage::v1::MemberQuery query;
+      query.add_from(page.sets(0).number());
+      query.add_states(state);
+      query.set_max_members(1000);
+      query.set_with_results(true);
+      query.set_with_inner_sets(true);
+      ReadMembers(table, query);
+    });
+  }
   machine->View("view of schedules", [](const Table& table) { ReadSchedules(table, Numbered(9), 100); });
   machine->View("view of due schedules", [](const Table& table) { ReadDueSchedules(table, kNever, 10); });
   for (const bool retrying : {false, true}) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "server/queue/rows/sets/set_rows.h"
 #include "server/queue/views/views.h"
 #include "server/store/tables/overlay_table.h"
 #include "tests/bounded/commands.h"
@@ -235,6 +236,49 @@ TEST(NestedSets, VeryManyDeadMembersRejoin) {
     EXPECT_EQ(StateOfSet(state.table(), Numbered(i)).pending(), 2U) << "its member and its child";
     EXPECT_EQ(StateOfSet(state.table(), Numbered(i)).failed(), 0U);
   }
+}
+
+Command JoiningOf(const std::string& set, int first, int count) {
+  std::vector<storage::v1::TaskToAdd> tasks;
+  for (int i = first; i < first + count; ++i) tasks.emplace_back(Task(Numbered(i))).set_set(set);
+  return EnqueueTasks(tasks);
+}
+
+TEST(NestedSets, VeryManyShareOneTask) {
+  State state(LargeSize());
+  state.ForEach(state.size(), [](int i) { return OpeningOf(Numbered(i)); });
+  state.ForEach(state.size(), [](int i) { return JoiningOf(Numbered(i), 0, 1); });
+  state.ForEach(state.size(), [&](int i) { return ClosingOf(state.table(), Numbered(i)); });
+  state.Run({Ack(Numbered(0), state.Run({LeaseUpTo(1)}).at(0).lease().tasks().at(0).token())});
+  IdleUntil(&state, [&] { return StateOfSet(state.table(), Numbered(state.size() - 1)).finished(); });
+}
+
+TEST(NestedSets, OneWithVeryManySharedMembersIsCancelledAndDeleted) {
+  State state(LargeSize());
+  state.Run({OpeningOf(Numbered(0)), OpeningOf(Numbered(1))});
+  for (const int set : {0, 1}) {
+    state.ForEach(state.size() / 1000, [set](int i) { return JoiningOf(Numbered(set), 1000 * i, 1000); });
+  }
+  Serve(&state, state.size() / 2);
+  const uint64_t number = StateOfSet(state.table(), Numbered(0)).number();
+  std::vector<Command> cancels;
+  for (const storage::v1::FoundMember& member : FindMembers(state.table(), number, 0, SIZE_MAX)) {
+    if (cancels.empty() || cancels.back().change_set().cancel().members_size() == 1000) cancels.emplace_back();
+    storage::v1::SeenMember* seen = cancels.back().mutable_change_set()->mutable_cancel()->add_members();
+    seen->set_set(number);
+    seen->set_number(member.number());
+    seen->set_queue_number(member.membership().task().queue_number());
+  }
+  state.ForEach(static_cast<int>(cancels.size()), [&](int i) { return cancels.at(i); });
+  EXPECT_EQ(StateOfSet(state.table(), Numbered(0)).failed(), static_cast<uint64_t>(state.size() / 2));
+  state.machine().Pass(2 * kHourUs);  // both are abandoned
+  std::string key;
+  std::string counters;
+  state.Run({});
+  IdleUntil(&state, [&] {
+    return state.table().Get(KindKey(RowKind::kMeta, &key), &counters) && DecodeMeta(counters).set_sweeps == 0;
+  });
+  EXPECT_TRUE(FindMembers(state.table(), number, 0, 1).empty());
 }
 
 }  // namespace

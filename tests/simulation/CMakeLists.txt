@@ -20,7 +20,7 @@ add_library(fila_simulator STATIC
   oracle/queue_oracle_id.cc oracle/queue_oracle_operate.cc oracle/queue_oracle_order.cc oracle/queue_oracle_redrive.cc
   oracle/queue_oracle_replace.cc oracle/queue_oracle_resume.cc oracle/queue_oracle_room.cc
   oracle/queue_oracle_schedule.cc oracle/queue_oracle_set.cc oracle/queue_oracle_share.cc
-  oracle/queue_oracle_temporary.cc oracle/queue_oracle_turn.cc oracle/replay.cc
+  oracle/queue_oracle_members.cc oracle/queue_oracle_temporary.cc oracle/queue_oracle_turn.cc oracle/replay.cc
   world/disk.cc world/narrow_links.cc world/network.cc world/node.cc world/node_disks.cc world/profile.cc world/site.cc
   world/world.cc)
 target_link_libraries(fila_simulator PUBLIC fila_planted_replica fila_journal fila_schedules fila_pacing)

@@ -62,14 +62,14 @@ void EveryWayToJoin(Story& s) {
   s.Call("GetTask", "task_id: 'streamed'").Is("task.set", s.Name());
   s.Refused("EXPIRES_BEFORE_DUE", "Enqueue", "task { delay { seconds: 86400 } ttl { seconds: 86400 } }");
   Add(s, "outsider", "delay { seconds: 86400 }");
-  s.Call("Enqueue", "task { task_id: 'outsider' set: '$q' }").Is("receipt.warning.reason", "ID_OUTSIDE_SET");
+  s.Call("Enqueue", "task { task_id: 'outsider' set: '$q-none' }").Is("receipt.warning.reason", "ID_OUTSIDE_SET");
   s.Call("CancelTasks", "selection { task_ids: 'outsider' }");
   s.Call("Ack", Take(s).Leases()).Settled("results.status", 1);
   s.Call("CompleteAndEnqueue", CompleteWithMember(Take(s), "last")).Settled("status", 1);
   ExpectSet(s, "CLOSED 1 3 0");
   s.Refused("QUEUE_NOT_FOUND", "GetQueueStats", kEndQueue);
   s.Call("Ack", Take(s).Leases()).Settled("results.status", 1);
-  s.Call("OpenSet", open).Is("set.state", "SET_STATE_FINISHED");
+  s.Call("OpenSet", open).Is("set.state warning.reason", "SET_STATE_FINISHED SET_FINISHED");
   s.Call("CloseSet", kOwnSet);
   s.Refused("SET_NOT_OPEN", "Enqueue", "task { set: '$q' }");
   ExpectFollowUp(s, 4, 0)
@@ -88,14 +88,14 @@ void EveryWayToFail(Story& s) {
   s.Call("EnqueueBatch", "queue: '$q-gone'" + Tasks(2, "set: '$q'")).Counts("results.receipt", 2);
   s.Call("Nack", Take(s).Leases() + "reject: true").Settled("results.status", 1);
   s.Call("RedriveTasks", "max_tasks: 1000").Is("redriven", "1");
-  s.Call("Ack", Take(s).Is("tasks.task_id", "0").Is("tasks.set", "").Leases()).Settled("results.status", 1);
+  s.Call("Ack", Take(s).Is("tasks.task_id", "0").Is("tasks.set", s.Name()).Leases()).Settled("results.status", 1);
   s.Call("CancelTasks", "selection { task_ids: '1' }").Is("cancelled", "1");
-  s.Call("CloseSet", kOwnSet).Is(kSetCounts, "SET_STATE_CLOSED 3 0 2");
+  s.Call("CloseSet", kOwnSet).Is(kSetCounts, "SET_STATE_CLOSED 3 1 1");
   s.Call("Enqueue", "queue: '$q-late' task { set: '$q' ttl { seconds: 1 } }");
   s.Call("PurgeQueue").Is("cancelled", "1");
   s.Call("DeleteQueue", "queue: '$q-gone' force: true");
   s.Await("GetSet", kOwnSet, "set.state", "SET_STATE_FINISHED");
-  ExpectFollowUp(s, 0, 6, 2);
+  ExpectFollowUp(s, 1, 5, 2);
 }
 
 void ForgottenSets(Story& s) {
@@ -108,7 +108,7 @@ void ForgottenSets(Story& s) {
   s.Call("OpenSet", kOpenOwnSet);
   s.Call("Ack", Take(s).Is("tasks.task_id", "old").Leases()).Settled("results.status", 1);
   ExpectSet(s, "OPEN 0 0 0");
-  s.Call("CloseSet", kOwnSet).Is("set.state", "SET_STATE_FINISHED");
+  s.Call("CloseSet", kOwnSet).Is("set.state warning.reason", "SET_STATE_FINISHED SET_EMPTY");
   ExpectFollowUp(s, 0, 0);
   s.Await("GetSet", "name: '$q-abandoned'", "", "SET_NOT_FOUND");
   s.Refused("SET_NOT_OPEN", "Enqueue", "task { set: '$q-abandoned' }");
@@ -151,7 +151,7 @@ void AnInnerSetKeepsItsParent(Story& s) {
 
 void RedrivenMembersCountAgain(Story& s) {
   s.Call("OpenSet", StrCat(kOpenOwnSet, "count_redriven: true")).Is("set.count_redriven", "true");
-  s.Refused("SET_DIFFERS", "OpenSet", kOpenOwnSet);
+  s.Call("OpenSet", kOpenOwnSet).Is("set.count_redriven", "true");
   s.Call("EnqueueBatch", Tasks(3, "set: '$q'")).Counts("results.receipt", 3);
   s.Call("Nack", Take(s, 3).Leases() + "reject: true").Settled("results.status", 3);
   ExpectSet(s, "OPEN 0 0 3");
@@ -166,6 +166,42 @@ void RedrivenMembersCountAgain(Story& s) {
   s.Call("RedriveTasks", "task_ids: '2'").Is("redriven", "1");  // too late
   s.Call("Ack", Take(s).Is("tasks.set", "").Leases()).Settled("results.status", 1);
   ExpectFollowUp(s, 2, 1);
+}
+
+void ASetRecovers(Story& s) {
+  s.Call("OpenSet", StrCat(kOpenOwnSet, "require_success: true from_outbox: true"));
+  s.Call("EnqueueBatch", Tasks(3, "set: '$q'")).Counts("results.receipt", 3);
+  s.Refused("SET_FROM_OUTBOX", "CloseSet", kOwnSet);
+  s.Call("CloseSet", StrCat(kOwnSet, " force: true")).Is(kSetCounts, "SET_STATE_CLOSED 3 0 0");
+  s.Call("Nack", Take(s, 3).Leases() + "reject: true").Settled("results.status", 3);
+  ExpectSet(s, "FAILED 0 0 3");
+  const std::string list = StrCat(kOwnSet, " with_results: true consistency: READ_CONSISTENCY_LINEARIZABLE ");
+  const std::string failed = list + "states: [SET_MEMBER_STATE_DEAD, SET_MEMBER_STATE_CANCELLED] ";
+  const Reply first = s.Call("ListSetMembers", failed + "page_size: 2").Is("members.task_id", "0 1");
+  const std::string rest = StrCat(" page_token: '", first.Text("next_page_token"), "'");
+  s.Call("ListSetMembers", failed + rest).Is("members.task_id", "2");
+  s.Call("RedriveSetMembers", kOwnSet + rest).Is("redriven", "1");
+  s.Call("CancelSetMembers", kOwnSet + rest).Is("cancelled", "1");
+  s.Call("RedriveSetMembers", kOwnSet).Is("redriven", "2");
+  s.Call("Ack", Take(s, 2).Leases()).Settled("results.status", 2);
+  s.Call("ListSetMembers", list + "states: SET_MEMBER_STATE_DONE").Is("members.task_id", "0 1");
+  ExpectSet(s, "FAILED 0 2 1");
+  s.Call("CloseSet", StrCat(kOwnSet, " accept_failures: true"));
+  ExpectFollowUp(s, 2, 1);
+}
+
+void SetsShareATask(Story& s) {
+  s.Call("OpenSet", "name: '$q-first' queue: '$q-never'");
+  s.Call("OpenSet", kOpenOwnSet);
+  Add(s, "shared", "set: '$q-first'");
+  s.Call("Enqueue", "task { task_id: 'shared' set: '$q' }")
+      .Is("receipt.duplicate", "true")
+      .Counts("receipt.warning", 0);
+  s.Call("CloseSet", kOwnSet).Is(kSetCounts, "SET_STATE_CLOSED 1 0 0");
+  s.Call("CancelSetMembers", "name: '$q-first'").Is("cancelled spared", "0 1");
+  s.Call("ListSetMembers", StrCat(kOwnSet, " states: SET_MEMBER_STATE_PENDING")).Is("members.task_id", "shared");
+  s.Call("Ack", Take(s).Leases()).Settled("results.status", 1);
+  ExpectFollowUp(s, 1, 0);
 }
 
 // Takes a member, if there is one. Its id decides how it ends, so a lease that is lost changes nothing.
@@ -237,6 +273,8 @@ std::vector<Step> SetSteps() {
           {"SetsNest", SetsNest},
           {"AnInnerSetKeepsItsParent", AnInnerSetKeepsItsParent},
           {"RedrivenMembersCountAgain", RedrivenMembersCountAgain},
+          {"ASetRecovers", ASetRecovers},
+          {"SetsShareATask", SetsShareATask},
           {"NestedSetsOutlastFaults", NestedSetsOutlastFaults}};
 }
 

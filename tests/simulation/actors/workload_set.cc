@@ -1,5 +1,7 @@
 // How clients open, close, delete and join sets.
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "tests/simulation/actors/workload.h"
@@ -18,6 +20,29 @@ Wish ChangeOf(const std::string& name, uint64_t number) {
   return wish;
 }
 
+// Cancels or redrives one member, if there is any whose number is known.
+std::optional<Wish> ChangeOfMember(const QueueOracle::Set& set, Random* random) {
+  std::vector<const QueueOracle::Listed*> known;
+  for (const auto& [identity, member] : set.listed) {
+    const bool is_open =
+        member.state == storage::v1::MEMBER_STATE_PENDING || member.state == storage::v1::MEMBER_STATE_DEAD;
+    if (member.number != 0 && member.queue_number != 0 && is_open) known.push_back(&member);
+  }
+  if (known.empty()) return std::nullopt;
+  const QueueOracle::Listed& member = *random->Pick(known);
+  Wish wish = ChangeOf("", 0);
+  storage::v1::ChangeSetCommand* change = wish.command.mutable_change_set();
+  const bool cancels = member.state == storage::v1::MEMBER_STATE_PENDING;
+  storage::v1::SeenMember* seen = (cancels ? change->mutable_cancel() : change->mutable_redrive())->add_members();
+  seen->set_set(set.number);
+  seen->set_number(member.number);
+  seen->set_queue_number(member.queue_number);
+  wish.queue = member.queue;
+  wish.tasks.push_back({member.id, "", 0});
+  if (cancels) wish.removes = Call::Removes::kNamed;
+  return wish;
+}
+
 }  // namespace
 
 Wish Workload::OpenSet(int client, const std::string& name) {
@@ -32,6 +57,8 @@ Wish Workload::OpenSet(int client, const std::string& name) {
   storage::v1::TaskToAdd* task = follow_up->add_tasks();
   task->set_payload(absl::StrCat("after ", name));
   definition->set_count_redriven(Controls(0.7));
+  if (world_->oracle().apply_version() >= queue::kApplyVersionOfSetMembers)
+    definition->set_require_success(Controls(0.3));
   if (Controls(0.8)) task->set_set(ChooseSetToJoin());
   MaybeShareKey(task);
   // A lane takes a queue's number. The oracle could not tell when, if two sets finish at once and one has a key.
@@ -49,6 +76,10 @@ Wish Workload::ChooseSetChange(int client) {
   const std::string name = absl::StrCat("z", random().Below(kSetNames));
   const auto known = world_->oracle().sets().find(name);
   if (known == world_->oracle().sets().end() || random().Chance(0.15)) return OpenSet(client, name);
+  if (std::optional<Wish> change = Controls(0.4) ? ChangeOfMember(known->second, &random()) : std::nullopt) {
+    change->command.mutable_change_set()->set_request_id(absl::StrCat("set", client, "-", ++user(client).made));
+    return *change;
+  }
   Wish wish = ChangeOf(name, known->second.number);
   if (random().Chance(known->second.finished ? 0.8 : 0.1)) {
     wish.command.mutable_change_set()->set_remove(true);
@@ -69,8 +100,10 @@ std::string Workload::ChooseSetToJoin() {
 
 std::optional<Wish> Workload::CloseASet() {
   for (const auto& [name, set] : world_->oracle().sets()) {
-    if (set.closed || set.definition.abandon_after_us() < kLongerThanARun) continue;
+    const bool has_failed = set.closed && !set.finished && set.require_success && set.failed > 0 && set.members == 0;
+    if (!has_failed && (set.closed || set.definition.abandon_after_us() < kLongerThanARun)) continue;
     Wish wish = ChangeOf(name, set.number);
+    wish.command.mutable_change_set()->set_accept_failures(has_failed);
     wish.command.mutable_change_set()->set_close(true);
     return wish;
   }

@@ -269,6 +269,7 @@ void QueueOracle::SetState(Task* task, Task::State state) {
   if (state != Task::State::kDead) task->no_retry = false;
   if (state == Task::State::kDead || state == Task::State::kEnded) {
     Leave(&task->member, &Set::failed);
+    Announce(*task, state == Task::State::kDead ? storage::v1::MEMBER_STATE_DEAD : storage::v1::MEMBER_STATE_CANCELLED);
     if (state == Task::State::kEnded || apply_version_ < queue::kApplyVersionOfOutrunDead) task->outran_from = 0;
     task->outrun_by.clear();
     task->resumes = false;
@@ -433,7 +434,7 @@ void QueueOracle::OnAdded(const storage::v1::EnqueueCommand& command, int positi
   task.position = position;
   task.brought_back |= use.kind == IdUse::Kind::kReuse && !task.replace_key.empty();
   if (apply_version_ >= queue::kApplyVersionOfReusedIds) task.request = added.request();
-  if (!redrives) Join(added.set(), &task);
+  redrives ? Share(added.set(), call, &task) : Join(added.set(), &task);
 }
 
 void QueueOracle::OnDuplicate(const storage::v1::TaskToAdd& added, int position, Ticket call, const IdUse& use,
@@ -455,6 +456,9 @@ void QueueOracle::OnDuplicate(const storage::v1::TaskToAdd& added, int position,
   Require(exception.first_state() == StateOf(*first) || is_held, kTruth, "the duplicate of task ", added.task_id(),
           " reports the state ", exception.first_state());
   Require(!IsOutside(added.set(), *first), kTruth, "its set does not wait for task ", added.task_id());
+  if (StateOf(*first) != storage::v1::TASK_STATE_CANCELLED) {
+    Share(added.set(), call, &tasks_.at(KeyOf(first->queue, first->id)));
+  }
   if (!use.is_retry) RememberCall(added.request(), *first, 0);
 }
 
@@ -694,6 +698,7 @@ void QueueOracle::OnAck(const storage::v1::AckCommand& command, const storage::v
     if (task.state == Task::State::kDead) task.member = TakeBack(task.died_in);
     if (task.takes_late_ack && task.snoozed) ++task.attempt;
     Leave(&task.member, &Set::done);
+    Announce(task, storage::v1::MEMBER_STATE_DONE);
     SetState(&task, Task::State::kEnded);
     task.known_until_us = KnownUntilUs(task);
     task.acked_token = task.token;

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <tuple>
@@ -111,6 +112,17 @@ class QueueOracle {
     std::string set;  // empty: none
     uint64_t number = 0;
   };
+  // A member, in a set that lists them.
+  struct Listed {
+    storage::v1::MemberState state = storage::v1::MEMBER_STATE_PENDING;
+    std::string queue;
+    uint32_t queue_number = 0;  // 0: the follow-up task of an unfinished set
+    std::string id;
+    bool withdrawn = false;
+    bool purged = false;          // it counts as cancelled a little later
+    bool outlived = false;        // a newer task with its id has ended
+    mutable uint64_t number = 0;  // as the nodes have shown it; 0 until then
+  };
   struct Set {
     uint64_t number = 0;
     storage::v1::SetDefinition definition;
@@ -124,6 +136,12 @@ class QueueOracle {
     Membership parent = {};  // until its follow-up task takes that over
     Membership opened_in = {};
     bool holds_parent = false;
+    bool lists_members = false;
+    std::map<uint64_t, Listed> listed = {};  // by Task::identity
+    uint64_t identity = 0;                   // of its follow-up task
+    bool require_success = false;
+    bool lingers = false;      // its follow-up task was purged, so it may be forgotten a little later
+    int64_t name_free_us = 0;  // 0: never
   };
   const std::map<std::string, Set>& sets() const { return sets_; }
   // Whether settings of the queue stand in the way of its tasks.
@@ -141,6 +159,8 @@ class QueueOracle {
     Membership member;   // until it ends or dies
     Membership died_in;
     bool died_in_noted = false;  // by the nodes, even if the set does not count redriven members
+    uint64_t identity = 0;       // rises in the order in which tasks first join a set that lists them; 0: it never has
+    Membership listed_in;        // the one of those sets that added it
     std::string replace_key;
     bool replaceable = false;
     std::string replaced_by;
@@ -406,6 +426,21 @@ class QueueOracle {
   void AddFollowUp(const std::string& name, Set* set);
   void CheckSet(const Set& set, const storage::v1::SetState& state) const;
   void CheckSets(const queue::Table& table) const;
+  // queue_oracle_members.cc
+  void OnChangeMembers(const storage::v1::ChangeSetCommand& command, const storage::v1::SetOutcome& outcome);
+  // Whether a cancel must spare the task. Empty if it may, because a set that is gone may still hold it.
+  std::optional<bool> IsWantedElsewhere(const Set& set, const Task& task) const;
+  void Enlist(Set* set, const Task& task);
+  // For a task that a call has added again.
+  void Share(const std::string& name, Ticket call, Task* task);
+  // Tells all its sets.
+  void Announce(const Task& task, storage::v1::MemberState state);
+  void AnnouncePurge(const Task& task);
+  void Recount(Set* set, storage::v1::MemberState before, storage::v1::MemberState after);
+  // For a task that was dead.
+  void Relist(Task* task);
+  void FollowPurges(Set* set, const queue::Table& table);
+  void CheckMembers(const Set& set, const queue::Table& table) const;
   // queue_oracle_temporary.cc
   void LetQueuesGo();
   // Whether the nodes have given up this name of an empty queue. They must wait for `wait_us`, and not much longer.
@@ -509,6 +544,8 @@ class QueueOracle {
   std::map<std::pair<std::string, Ticket>, int64_t> set_refusals_;  // until when, by set and call
   uint64_t last_set_ = 0;                                           // number of the newest one
   uint64_t sets_finished_ = 0;
+  uint64_t identities_ = 0;
+  std::set<uint64_t> orphans_;       // members of sets that are gone
   std::map<Ticket, Epoch> put_off_;  // dequeues whose newest command was put off
   uint64_t leased_bytes_ = 0;        // by the entry that is being checked
   Replay replay_;

@@ -64,10 +64,11 @@ void QueueOracle::RedriveByEnqueue(const storage::v1::TaskToAdd& added, Task* ta
     }
     if (task->outran_from == 0) TakeOver(task);
   }
-  const Membership died_in = added.set().empty() ? Membership{} : std::exchange(task->died_in, {});
+  const bool joins = !added.set().empty() && !sets_.at(added.set()).lists_members;  // the others share it
+  const Membership died_in = joins ? std::exchange(task->died_in, {}) : Membership{};
   const int64_t delay_us = std::min(added.delay_us(), added.max_delay_us() != 0 ? added.max_delay_us() : INT64_MAX);
   Revive(task, delay_us == 0 ? 0 : now_.cluster_time_us + delay_us);
-  if (!added.set().empty()) {
+  if (joins) {
     const bool remembers =
         SetOf(died_in) == added.set() && (task->died_in_noted || sets_.at(added.set()).definition.count_redriven());
     task->member = remembers ? TakeBack(died_in) : AddMember(added.set());

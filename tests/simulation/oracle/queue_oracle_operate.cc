@@ -194,6 +194,7 @@ void QueueOracle::OnPurge(const storage::v1::PurgeQueueCommand& command, const s
   for (auto& [id, task] : tasks_) {
     if (task.queue != command.queue() || task.state == Task::State::kEnded) continue;
     Leave(&task.member, &Set::purged);
+    AnnouncePurge(task);
     task.purged = true;
     Remove(&task);
     ++removed;
@@ -214,7 +215,9 @@ void QueueOracle::OnDelete(const storage::v1::DeleteQueueCommand& command, const
   if (!deleted) return;
   open_tasks_ -= tasks;
   for (auto& [id, task] : tasks_) {
-    if (task.queue == command.queue()) Leave(&task.member, &Set::purged);
+    if (task.queue != command.queue()) continue;
+    Leave(&task.member, &Set::purged);
+    AnnouncePurge(task);
   }
   std::erase_if(tasks_, [&](const auto& known) { return known.second.queue == command.queue(); });
   queues_.erase(found);

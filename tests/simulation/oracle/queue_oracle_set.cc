@@ -26,8 +26,14 @@ std::optional<storage::v1::SetState> FindSetIn(const queue::Table& table, const 
   return page.sets(0);
 }
 
-bool MeansTheSame(const storage::v1::SetDefinition& one, const storage::v1::SetDefinition& other) {
-  return one.abandon_after_us() == other.abandon_after_us() && one.count_redriven() == other.count_redriven() &&
+bool HasPurged(const QueueOracle::Set& set) {
+  return set.purged > 0 || std::ranges::any_of(set.listed, [](const auto& member) { return member.second.purged; });
+}
+
+bool MeansTheSame(const QueueOracle::Set& set, const storage::v1::SetDefinition& other) {
+  const storage::v1::SetDefinition& one = set.definition;
+  return one.abandon_after_us() == other.abandon_after_us() && one.require_success() == other.require_success() &&
+         (set.lists_members || one.count_redriven() == other.count_redriven()) &&
          one.follow_up().queue() == other.follow_up().queue() &&
          one.follow_up().tasks(0).SerializeAsString() == other.follow_up().tasks(0).SerializeAsString();
 }
@@ -61,15 +67,25 @@ void QueueOracle::OnChangeSet(const storage::v1::ChangeSetCommand& command, cons
             " instead of ", status);
   };
   if (apply_version_ < queue::kApplyVersionOfSets) return expect(storage::v1::SET_STATUS_TOO_EARLY);
-  if (command.has_open() && IsRepeat(&own_outcomes_, command.request_id(), outcome.SerializeAsString())) return;
+  if (IsRepeat(&own_outcomes_, command.request_id(), outcome.SerializeAsString())) return;
+  if (command.has_cancel() || command.has_redrive()) return OnChangeMembers(command, outcome);
   auto known = sets_.find(command.name());
+  if (command.has_open() && known != sets_.end() && known->second.name_free_us != 0 &&
+      known->second.name_free_us <= now_.cluster_time_us) {
+    auto old = sets_.extract(known);
+    old.key() = absl::StrCat(kFollowUpPrefix, old.key(), ":", old.mapped().number);
+    sets_.insert(std::move(old));
+    known = sets_.end();
+  }
   const bool meant = known != sets_.end() && known->second.number == command.number();
   if (command.remove()) {
     if (meant) ForgetSet(command.name());
     return expect(storage::v1::SET_STATUS_OK);
   }
   if (command.close() && !meant) return expect(storage::v1::SET_STATUS_NOT_FOUND);
-  if (command.close() && !std::exchange(known->second.closed, true)) {
+  const bool accepts =
+      command.accept_failures() && !known->second.finished && std::exchange(known->second.require_success, false);
+  if (command.close() && (!std::exchange(known->second.closed, true) || accepts)) {
     known->second.forget_us = 0;
     KeepAlive(&known->second);
     FinishSets();
@@ -82,8 +98,18 @@ void QueueOracle::OnChangeSet(const storage::v1::ChangeSetCommand& command, cons
     Require(outcome.set().number() > last_set_, kSetChanges, "number ", outcome.set().number(), " is not new");
     last_set_ = outcome.set().number();
     known = sets_.emplace(command.name(), Set{.number = last_set_, .definition = command.open()}).first;
-    if (nested) known->second.opened_in = known->second.parent = AddMember(parent);
-    KeepAlive(&known->second);
+    Set& set = known->second;
+    if (nested) set.opened_in = set.parent = AddMember(parent);
+    if (apply_version_ >= queue::kApplyVersionOfSetMembers) {
+      set.lists_members = true;
+      set.identity = ++identities_;
+      set.require_success = command.open().require_success() || (nested && sets_.at(parent).require_success);
+    }
+    if (nested && sets_.at(parent).lists_members) {
+      sets_.at(parent).listed[set.identity] = {.queue = command.open().follow_up().queue(),
+                                               .id = absl::StrCat(kFollowUpPrefix, command.name(), ":", set.number)};
+    }
+    KeepAlive(&set);
   }
   expect(command.has_open() ? StatusOfReopening(known->second, command.open()) : storage::v1::SET_STATUS_OK);
   CheckSet(known->second, outcome.set());
@@ -91,7 +117,7 @@ void QueueOracle::OnChangeSet(const storage::v1::ChangeSetCommand& command, cons
 
 storage::v1::SetStatus QueueOracle::StatusOfReopening(const Set& set,
                                                       const storage::v1::SetDefinition& definition) const {
-  if (!MeansTheSame(set.definition, definition)) return storage::v1::SET_STATUS_DIFFERENT;
+  if (!MeansTheSame(set, definition)) return storage::v1::SET_STATUS_DIFFERENT;
   const bool is_orphan = SetOf(set.opened_in) != set.opened_in.set;
   if (!is_orphan || apply_version_ < queue::kApplyVersionOfHeldParents) return storage::v1::SET_STATUS_OK;
   return sets_.contains(set.opened_in.set) ? storage::v1::SET_STATUS_OTHER_PARENT
@@ -130,7 +156,12 @@ bool QueueOracle::IsOutside(const std::string& name, const Task& task) const {
 void QueueOracle::Join(const std::string& name, Task* task) {
   if (name.empty() || apply_version_ < queue::kApplyVersionOfSets) return;
   Require(TakesMembers(name, task->call), kMembers, "set ", name, " takes a task of call #", task->call);
-  task->member = AddMember(name);
+  Set& set = sets_.at(name);
+  task->member = set.lists_members ? Membership{name, set.number} : AddMember(name);
+  if (!set.lists_members) return;
+  task->identity = ++identities_;
+  task->listed_in = task->member;
+  Enlist(&set, *task);
 }
 
 QueueOracle::Membership QueueOracle::AddMember(const std::string& name) {
@@ -146,7 +177,7 @@ QueueOracle::Membership QueueOracle::Rejoin(const Membership& died_in) {
 }
 
 QueueOracle::Membership QueueOracle::TakeBack(const Membership& died_in) {
-  if (SetOf(died_in).empty() || sets_.at(died_in.set).finished) return {};
+  if (SetOf(died_in).empty() || sets_.at(died_in.set).finished || sets_.at(died_in.set).lists_members) return {};
   --sets_.at(died_in.set).failed;
   return AddMember(died_in.set);
 }
@@ -158,7 +189,7 @@ std::string QueueOracle::SetOf(const Membership& member) const {
 
 void QueueOracle::Leave(Membership* member, uint64_t Set::*count) {
   const std::string name = SetOf(std::exchange(*member, {}));
-  if (name.empty()) return;
+  if (name.empty() || sets_.at(name).lists_members) return;
   Set& set = sets_.at(name);
   --set.members;
   ++(set.*count);
@@ -166,7 +197,15 @@ void QueueOracle::Leave(Membership* member, uint64_t Set::*count) {
 }
 
 void QueueOracle::ForgetSet(const std::string& name) {
-  Leave(&sets_.at(name).parent, &Set::failed);
+  Set& set = sets_.at(name);
+  for (const auto& [identity, member] : set.listed) orphans_.insert(identity);
+  if (const std::string outer = SetOf(set.parent); !outer.empty() && sets_.at(outer).lists_members) {
+    Listed& member = sets_.at(outer).listed.at(set.identity);
+    member.state = storage::v1::MEMBER_STATE_CANCELLED;
+    set.holds_parent = false;
+    Recount(&sets_.at(outer), storage::v1::MEMBER_STATE_PENDING, member.state);
+  }
+  Leave(&set.parent, &Set::failed);
   sets_.erase(name);
 }
 
@@ -184,7 +223,7 @@ std::vector<std::string> QueueOracle::OverdueSets() const {
 void QueueOracle::ForgetSets(const std::vector<std::string>& overdue) {
   for (const std::string& name : overdue) {
     const Set& set = sets_.at(name);
-    const bool may_stay = set.forget_us == 0 || set.forget_us > now_.cluster_time_us || set.purged > 0;
+    const bool may_stay = set.forget_us == 0 || set.forget_us > now_.cluster_time_us || HasPurged(set) || set.lingers;
     if (!may_stay || !FindSetIn(replay_.After(commands_done_), name)) ForgetSet(name);
   }
 }
@@ -192,8 +231,12 @@ void QueueOracle::ForgetSets(const std::vector<std::string>& overdue) {
 void QueueOracle::CountPurgedMembers() {
   std::optional<queue::MapTable> table;
   for (auto& [name, set] : sets_) {
-    if (set.purged == 0) continue;
+    if (!HasPurged(set)) continue;
     if (!table) table = replay_.After(commands_done_);
+    if (set.lists_members) {
+      FollowPurges(&set, *table);
+      continue;
+    }
     const uint64_t counted = FindSetIn(*table, name).value_or(storage::v1::SetState()).failed() - set.failed;
     Require(counted <= set.purged, kMembers, "set ", name, " counts ", counted, " of ", set.purged, " purged members");
     set.purged -= counted;
@@ -206,7 +249,8 @@ void QueueOracle::FinishSets() {
   CountPurgedMembers();
   std::vector<FollowUpRank> emptied;
   for (const auto& [name, set] : sets_) {
-    if (set.closed && !set.finished && set.members + set.purged == 0) emptied.push_back({.set = name});
+    const bool has_failed = set.require_success && set.failed > 0;
+    if (set.closed && !set.finished && set.members + set.purged == 0 && !has_failed) emptied.push_back({.set = name});
   }
   if (emptied.size() > 1) {
     const queue::MapTable table = replay_.After(commands_done_);
@@ -223,7 +267,7 @@ void QueueOracle::FinishSets() {
 
 void QueueOracle::AddFollowUp(const std::string& name, Set* set) {
   set->finished = true;
-  set->forget_us = now_.cluster_time_us + kFinishedKeptUs;
+  (set->lists_members ? set->name_free_us : set->forget_us) = now_.cluster_time_us + kFinishedKeptUs;
   const storage::v1::EnqueueCommand& follow_up = set->definition.follow_up();
   storage::v1::TaskToAdd added = follow_up.tasks(0);
   added.set_task_id(absl::StrCat(kFollowUpPrefix, name, ":", set->number));
@@ -235,7 +279,11 @@ void QueueOracle::AddFollowUp(const std::string& name, Set* set) {
   add_header("fila-set-done", set->done);
   add_header("fila-set-failed", set->failed);
   CreateQueue(follow_up);
-  Admit(follow_up.queue(), added).member = std::exchange(set->parent, {});
+  Task& task = Admit(follow_up.queue(), added);
+  task.member = std::exchange(set->parent, {});
+  task.identity = set->identity;
+  if (!SetOf(task.member).empty() && sets_.at(task.member.set).lists_members) task.listed_in = task.member;
+  Announce(task, storage::v1::MEMBER_STATE_PENDING);
   if (set->holds_parent && !SetOf(set->opened_in).empty()) RestartTimer(&sets_.at(set->opened_in.set));
   ++sets_finished_;
 }
@@ -254,6 +302,7 @@ void QueueOracle::CheckSets(const queue::Table& table) const {
   for (const storage::v1::SetState& state : page.sets()) {
     Require(sets_.contains(state.name()), kSetChanges, "set ", state.name(), " must not exist");
     CheckSet(sets_.at(state.name()), state);
+    CheckMembers(sets_.at(state.name()), table);
   }
   Require(static_cast<size_t>(page.sets_size()) == sets_.size(), "a set is abandoned only when nothing in it works",
           "a set is missing");

@@ -108,7 +108,7 @@ void Memberships::Enter(SetState* set, uint64_t member, const StoredMembership& 
       set->failed() == 0 ? 0 : FindEndedMember(ledger_.table(), task.queue_number(), task.task_id());
   StoredMembership old;
   if (earlier != 0 && FindMembership(ledger_.table(), set->number(), earlier, &old) &&
-      old.task().state() == storage::v1::MEMBER_STATE_CANCELLED) {
+      old.task().state() == storage::v1::MEMBER_STATE_CANCELLED && !old.withdrawn()) {
     records_.Release(set->number(), earlier, &old);
     sets_.DropMember(set, earlier, old.task().state());
   }

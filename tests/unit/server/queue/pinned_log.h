@@ -43,8 +43,10 @@ inline const std::map<std::string_view, std::string_view> kPinnedGrammar = {
                                   |$create replaces: 'q(0|1)'|$create)}
         |tick {ticks {schedule: $schedule $due tasks {time_us: $now task_id: '$id'} next_us: $now now_us: $now}}
         |[5 change_set {name: $set $request open {follow_up {$queue tasks {$content [6 (|set: $set)]}}
-                                                  abandon_after_us: (2|30)000000 [6 count_redriven: $bool]}}]
-        |[5 change_set {name: $set number: $opened (close: true|remove: true)}]))"},
+                                                  abandon_after_us: (2|30)000000 [6 count_redriven: $bool]
+                                                  [10 (|||require_success: true)]}}]
+        |[5 change_set {name: $set number: $opened (close: true|remove: true)
+                        [10 (|accept_failures: true|$request (cancel|redrive) {$members})]}]))"},
     {"create", "create {every_us: (1|2)000000 enqueue {$queue tasks {$content [6 (|$key)]}} [5 skip_overlap: $bool]}"},
     {"enqueue", R"($queue $task (||$task|$task $task $task) atomic: $bool dedup_window_us: (0|1|20)000000
         max_attempts: (0|2|4) [3 $call] [6 temporary: $bool (||||run_of: $schedule)])"},
@@ -145,6 +147,21 @@ class PinnedCommands {
     return text;
   }
 
+  // Of the set that was drawn last, as if they were in the first queue.
+  std::string SomeMembers() {
+    const std::string set = FieldOfRow("s" + name_, 2);
+    const std::string queue = std::to_string(FindQueue(*table_, "q0").value_or(QueueRow()).number);
+    std::string from = "y";
+    RowWriter(&from).BigEndian64(std::stoull(set));
+    std::string text;
+    table_->Scan(from, from + '\377', [&](std::string_view key, auto) {
+      const uint64_t member = RowReader(key.substr(from.size())).BigEndian64();
+      text += "members {set: " + set + " number: " + std::to_string(member) + " queue_number: " + queue + "} ";
+      return true;
+    });
+    return text;
+  }
+
   // Those that read a row take the queue, schedule or set that was drawn last.
   std::string Value(std::string_view name) {
     using std::to_string;
@@ -160,6 +177,7 @@ class PinnedCommands {
     if (name == "revision") return FieldOfRow("t", 2);
     if (name == "opened") return FieldOfRow("s" + name_, 2);
     if (name == "due") return "number: " + FieldOfRow("K" + name_, 3) + " seen_us: " + FieldOfRow("K" + name_, 5);
+    if (name == "members") return SomeMembers();
     const QueueRow queue = FindQueue(*table_, queue_).value_or(QueueRow());
     if (name == "number") return to_string(queue.number);
     if (name == "kept") return to_string(queue.history.newest - Below(5));

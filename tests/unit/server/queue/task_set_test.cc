@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "server/queue/rows/map_table.h"
-#include "tests/unit/server/queue/machine_fixture.h"
+#include "tests/unit/server/queue/set_fixture.h"
 
 namespace fila::queue::testing {
 namespace {
@@ -14,90 +14,7 @@ using ::testing::IsEmpty;
 using ::testing::SizeIs;
 using ::testing::StartsWith;
 
-class TaskSetTest : public MachineFixture {
- protected:
-  static constexpr int64_t kAbandonUs = 3600 * kSecondUs;
-  static constexpr auto kNotOpen = storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN;
-  static constexpr auto kOutside = storage::v1::ENQUEUE_EXCEPTION_KIND_OUTSIDE_SET;
-  static constexpr auto kDuplicate = storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE;
-
-  // Its follow-up task goes to queue "after".
-  Command Open(const std::string& name = "s", const std::string& payload = "zip") {
-    Command command;
-    storage::v1::ChangeSetCommand* change = command.mutable_change_set();
-    change->set_name(name);
-    change->set_request_id("r" + std::to_string(++changes_));
-    change->mutable_open()->set_abandon_after_us(kAbandonUs);
-    *change->mutable_open()->mutable_follow_up() = EnqueueTasks({Task("", payload)}, "after").enqueue();
-    return command;
-  }
-  static storage::v1::TaskToAdd* FollowUpOf(Command* open) {
-    return open->mutable_change_set()->mutable_open()->mutable_follow_up()->mutable_tasks(0);
-  }
-  Command Close() {
-    Command command;
-    command.mutable_change_set()->set_name("s");
-    command.mutable_change_set()->set_number(Read().number());
-    command.mutable_change_set()->set_close(true);
-    return command;
-  }
-  Command Remove() {
-    Command command = Close();
-    command.mutable_change_set()->set_remove(true);
-    return command;
-  }
-  Command Join(const std::vector<std::string>& task_ids, const std::string& queue = "q", const std::string& set = "s") {
-    Command command = Enqueue(task_ids, queue);
-    command.mutable_enqueue()->set_call(++changes_);
-    for (storage::v1::TaskToAdd& task : *command.mutable_enqueue()->mutable_tasks()) task.set_set(set);
-    return command;
-  }
-  static Command Complete(const LeasedTaskOutcome& task, const Command& follow_up) {
-    Command command;
-    *command.mutable_complete()->mutable_ack() = Ack(task.task_id(), task.token()).ack();
-    *command.mutable_complete()->add_follow_ups() = follow_up.enqueue();
-    return command;
-  }
-  static Command Purge() {
-    Command command;
-    command.mutable_purge_queue()->set_queue("q");
-    return command;
-  }
-  void AckNext() {
-    const LeasedTaskOutcome task = TakeOne();
-    Run({Ack(task.task_id(), task.token())});
-  }
-  // As a leader without calls does: an empty batch whenever something is due.
-  void Idle(int64_t span_us) {
-    const int64_t until_us = now_us_ + span_us;
-    for (int64_t due_us = 0; (due_us = machine_->TakeHints().next_due_us) != 0 && due_us <= until_us; Tick()) {
-      now_us_ = std::max(now_us_, due_us);
-    }
-    now_us_ = until_us;
-  }
-
-  SetState Read() {
-    const storage::v1::SetPage page = ReadSets(table_, "s", 1);
-    return page.sets().empty() ? SetState() : page.sets(0);
-  }
-  // Pending, done and failed.
-  std::vector<uint64_t> Members() { return {Read().pending(), Read().done(), Read().failed()}; }
-  uint64_t FollowUps() { return ReadQueue(table_, "after").value_or(QueueCounts()).added; }
-  LeaseOutcome TakeFollowUps() { return RunOne(LeaseUpTo(9, "", "w", 30 * kSecondUs, "after")).lease(); }
-  static std::vector<std::string> Headers(const LeasedTaskOutcome& task) {
-    std::vector<std::string> headers;
-    for (const storage::v1::Header& header : task.headers()) headers.push_back(header.name() + "=" + header.value());
-    return headers;
-  }
-  // The kinds of all rows.
-  std::string Kinds() {
-    std::string kinds;
-    for (const auto& [key, value] : table_.rows()) {
-      if (!kinds.ends_with(key.front())) kinds += key.front();
-    }
-    return kinds;
-  }
-};
+class TaskSetTest : public SetFixture {};
 
 TEST_F(TaskSetTest, TheLastAckAddsTheFollowUpOnce) {
   Command open = Open();
@@ -159,8 +76,10 @@ TEST_F(TaskSetTest, DeadCancelledAndExpiredMembersFail) {
   EXPECT_EQ(FollowUps(), 1U);
 }
 
-TEST_F(TaskSetTest, ARedrivenOrMovedDeadLetterIsNoMember) {
+TEST_F(TaskSetTest, ARedrivenOrMovedDeadLetterIsNoMemberOfASetOfVersion9) {
+  rules_version_ = 9;
   Run({Open(), Join({"a", "b"})});
+  rules_version_ = kApplyVersion;
   Configure([](QueueSettings* settings) { settings->set_max_attempts(1); });
   Run({Nack("a", TakeOne().token()), Nack("b", TakeOne().token())});
   EXPECT_EQ(ReadTask(table_, "q", "a")->tasks(0).set(), "");
@@ -196,10 +115,10 @@ TEST_F(TaskSetTest, APurgedMemberFailsWhenItsIdIsUsedAgain) {
   Run({Open(), Join({"a"})});
   Configure([](QueueSettings* settings) { settings->set_dedup_window_us(0); });
   Run({Close(), Purge(), Join({"a"})});
-  EXPECT_THAT(Members(), ElementsAre(1, 0, 1));
+  EXPECT_THAT(Members(), ElementsAre(1, 0, 0)) << "the new task takes its place";
   EXPECT_EQ(FollowUps(), 0U);
   Run({Purge(), Enqueue({"a", "b"})});
-  EXPECT_THAT(Members(), ElementsAre(0, 0, 2));
+  EXPECT_THAT(Members(), ElementsAre(0, 0, 1));
   EXPECT_EQ(FollowUps(), 1U);
   EXPECT_THAT(Ids(Take(9)), ElementsAre("a", "b"));
 }
@@ -228,8 +147,10 @@ TEST_F(TaskSetTest, AFinishedSetRefusesNewTasksButKnowsItsDuplicates) {
   EXPECT_THAT(Members(), ElementsAre(0, 1, 0));
 }
 
-TEST_F(TaskSetTest, ANextTaskWithTheIdOfAnOutsiderGetsAWarningAndItsSiblingsJoin) {
+TEST_F(TaskSetTest, InASetOfVersion9ANextTaskWithTheIdOfAnOutsiderGetsAWarningAndItsSiblingsJoin) {
+  rules_version_ = 9;
   Run({Open(), Open("t"), Enqueue({"parent", "plain"}), Join({"foreign"}, "q", "t"), Join({"own"})});
+  rules_version_ = kApplyVersion;
   const auto outcome = RunOne(Complete(TakeOne(), Join({"plain", "foreign", "own", "new"}))).complete();
   ASSERT_FALSE(outcome.refused());
   std::vector<uint32_t> warned;
@@ -327,6 +248,8 @@ TEST_F(TaskSetTest, AnOpenSetIsForgottenOnceNothingHasHappenedForLong) {
   Idle(kAbandonUs - 1);
   EXPECT_EQ(Read().name(), "s");
   Idle(1);
+  EXPECT_EQ(Read().name(), "");
+  Idle(kSecondUs);
   EXPECT_EQ(Kinds(), "MNQS") << "only the queue is left";
   EXPECT_EQ(FollowUps(), 0U);
 }
@@ -339,9 +262,9 @@ TEST_F(TaskSetTest, ASetIsNotAbandonedWhileOneInsideItWorks) {
   Idle(3 * kAbandonUs);
   AckNext();
   Idle(kAbandonUs - 1);
-  EXPECT_THAT(ReadSets(table_, "", 5).sets(), ElementsAre(::testing::Property(&SetState::name, "outer")));
+  EXPECT_EQ(Read("outer").name(), "outer");
   Idle(1);
-  EXPECT_THAT(ReadSets(table_, "", 5).sets(), IsEmpty());
+  EXPECT_THAT(ReadSets(table_, "", 5).sets(), ElementsAre(::testing::Property(&SetState::name, "s")));
 }
 
 TEST_F(TaskSetTest, ASetIsNotReopenedInsideAParentThatWouldNotWaitForIt) {
@@ -359,8 +282,10 @@ TEST_F(TaskSetTest, ASetIsNotReopenedInsideAParentThatWouldNotWaitForIt) {
   EXPECT_EQ(open_inner(), storage::v1::SET_STATUS_OTHER_PARENT);
 }
 
-TEST_F(TaskSetTest, AClosedSetWaitsForEverAndItsFollowUpOutlivesIt) {
+TEST_F(TaskSetTest, AClosedSetOfVersion9WaitsForEverAndItsFollowUpOutlivesIt) {
+  rules_version_ = 9;
   Run({Join({"refused"}), Open(), Join({"a"})});
+  rules_version_ = kApplyVersion;
   Run({Close()});
   Idle(9 * kAbandonUs);
   AckNext();
@@ -458,7 +383,7 @@ TEST_F(TaskSetTest, ItWaitsForADeadOrPurgedMemberThatANewCallBringsBack) {
   Run({Nack("a", TakeOne().token()), again("a")});
   EXPECT_THAT(Members(), ElementsAre(1, 0, 0));
   Run({Purge(), again("a"), Close()});
-  EXPECT_THAT(Members(), ElementsAre(1, 0, 1));
+  EXPECT_THAT(Members(), ElementsAre(1, 0, 0));
   AckNext();
   EXPECT_EQ(FollowUps(), 1U);
 }
