@@ -46,6 +46,7 @@ ARROWS = {
     "client/cli/bench": COMMAND,
     "client/cli/cluster": COMMAND,
     "client/cli/queues": COMMAND,
+    "client/cli/sets": {"client/cli/queues", *COMMAND},
     "client/cli/settings": {"client/cli/queues", *COMMAND},
     "client/cli/outbox": COMMAND,
     "client/cli/exec": COMMAND,
