@@ -239,6 +239,29 @@ TEST(Upgrade, WeightsAndSizesOfGroupsWaitForTheLastNode) {
   }
 }
 
+TEST(Upgrade, TheMembersOfSetsWaitForTheLastNode) {
+  MixedCluster cluster(LastRelease());
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  for (const int id : {3, 2, 1}) {
+    cluster.Replace(id, ThisBuild());
+    ASSERT_TRUE(cluster.WaitUntilWhole());
+    ASSERT_TRUE(cluster.MakeLeader(3));
+    const std::string set = absl::StrCat("s", id);
+    EXPECT_EQ(cluster.Ask(3, {"set", "open", set}).exit_code, 0);
+    EXPECT_EQ(cluster.Ask(3, {"enqueue", "--set", set, "--task-id", "shared", "x"}).exit_code, 0);
+    for (const Words& call : {Words{"set", "open", set + "-strict", "--require-success"}, Words{"set", "members", set},
+                              Words{"set", "redrive", set}}) {
+      const RunResult result = cluster.Ask(3, call);
+      EXPECT_EQ(result.exit_code == 0, id == 1) << result.error;
+      EXPECT_EQ(absl::StrContains(result.error, "need version 0.7.0"), id != 1) << result.error;
+    }
+    cluster.ExpectSameStates();
+  }
+  EXPECT_THAT(cluster.Ask(3, {"set", "members", "s3"}).error, HasSubstr("no list of its members"));
+  EXPECT_THAT(cluster.Ask(3, {"set", "cancel", "s1"}).out, HasSubstr("left 1 task"));
+  EXPECT_EQ(cluster.Ask(3, {"set", "close", "s3"}).out, "closed: 1 pending, 0 done, 0 failed\n");
+}
+
 // Calls node 2 itself: `fila` and the libraries would go to the leader.
 CallStatus EnqueueWithATimeLimit(MixedCluster* cluster) {
   v1::EnqueueRequest request;

@@ -37,6 +37,23 @@ TEST(Simulation, NoSeedBreaksAnInvariant) {
       static_cast<long long>(totals.longest_wait / kMillisecond), static_cast<unsigned long long>(totals.digest));
 }
 
+// In the mix, few tasks are in two sets.
+TEST(Simulation, SetsShareTasksThatDieAndAreCancelled) {
+  const auto make = [](uint64_t seed) {
+    Profile profile = MixFor(seed);
+    profile.clients.sets = 0.25;
+    profile.clients.repeat = 0.5;
+    profile.clients.controls = 0.02;
+    profile.clients.operate = 0.05;
+    profile.clients.temporary = false;
+    return profile;
+  };
+  Totals totals;
+  const auto failure = RunSeeds(flags().first_seed, std::max<uint64_t>(flags().seeds / 10, 5), make, &totals);
+  ASSERT_FALSE(failure.has_value()) << Report(*failure, make, " (with the profile of this test)");
+  EXPECT_GT(totals.sets, 0U);
+}
+
 TEST(Simulation, ASeedReproducesItsRunExactly) {
   for (const uint64_t seed : {uint64_t{11}, uint64_t{12}, uint64_t{13}}) {
     const Outcome one = RunWorld(MixFor(seed), seed, Trace::Mode::kKeep);

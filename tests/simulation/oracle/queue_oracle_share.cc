@@ -44,6 +44,9 @@ void QueueOracle::CheckShare(const std::vector<const Task*>& so_far) {
   const int64_t weight = groups.WeightOf(leased.group);
   const auto can_go = [&](const Task& rival) {
     if (MustWaitForGroup(rival) || MayPassForRate(leased, rival)) return false;
+    // A suspect that has used up its group's rate may have pushed out a task that was counted for that group.
+    const auto is_its_suspect = [&](const Task* task) { return task->suspect && task->group == rival.group; };
+    if (groups.OpensUs(rival.group) > now_.cluster_time_us && std::ranges::any_of(so_far, is_its_suspect)) return false;
     return !rival.group.empty() || !IsSweeping(leased.queue);  // purged leases count for the line until they are swept
   };
   int64_t surplus = 0;

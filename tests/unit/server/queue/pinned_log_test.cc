@@ -39,8 +39,8 @@ constexpr Pin kPins[] = {
     {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 0.4.0
     {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 0.5.0
     {9, 0x8c2bf3018a8aa72f, 0xe8fb0b13f9a8af37, 0xc9c7d410e257772b, 0xb91f578ef067eed9},  // 0.6.0
-    {10, 0x0459134c239a67ae, 0xa1d6d17399394ef0, 0x9655e76c9689fa1b, 0x193ca113daacd8db},
-    {0, 0x7d75ea6070b6f467, 0x318c0ac914210127, 0x06a4f82c696d551e, 0x5156c39733dc4a3f},
+    {10, 0xab495293dccef0d8, 0x51974cbde575dd03, 0x9a3c379ed1d138e0, 0x5b5833730993800c},
+    {0, 0x562b73971400a6db, 0x12d5eb3c68a41636, 0x6eb7fb26f84d983a, 0xc49174245c0cd049},
 };
 static_assert(std::size(kPins) == kApplyVersion + 1, "each apply version needs a pin");
 
