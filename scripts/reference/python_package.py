@@ -23,7 +23,7 @@ you the names of the first row; import the other modules yourself.
 `fila.v1` has the [messages of the API](api.md).
 """
 ALIASES = {"Seconds": "tasks", "Label": "tasks", "Servers": "_settings", "File": "_settings", "Handler": "_worker",
-           "Edit": "hooks"}
+           "Edit": "hooks", "AnySet": "sets"}
 WITHOUT_MEMBERS = {"fila.celery.Transport"}  # only kombu calls them
 COLUMNS = 110
 OTHER_NAME = re.compile(r"(?<=^As )fila(\.\w+)+")

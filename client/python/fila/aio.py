@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import copy
 from datetime import datetime
-from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Set, Tuple, TypeVar, Union
+from typing import Any, AsyncIterator, Callable, Iterable, List, Mapping, Optional, Sequence, Set, Tuple, TypeVar, Union
 from zoneinfo import ZoneInfo
 
 from fila import _settings
 from fila._base import _clock
 from fila._base._steps import Answer, Outcome, Pause, SharedTry, Steps
 from fila._base._thread_waits import await_report
-from fila._calls import _calls, _enqueue_hooks, _queue_calls, _status_call
+from fila._calls import _calls, _enqueue_hooks, _queue_calls, _set_calls, _status_call
 from fila._net import _sharing
 from fila._work import _run
 from fila._work._watchdog import STUCK_SECONDS
@@ -19,7 +19,7 @@ from fila.errors import Failure
 from fila.hooks import Hook
 from fila.queues import Queue, QueueSettings, Rate
 from fila.schedules import Schedule
-from fila.sets import TaskSet
+from fila.sets import AnySet, OutboxSet, SetMember, TaskSet
 from fila.status import TaskStatus
 from fila.tasks import Label, NewTask, Receipt, Result, Seconds
 
@@ -70,7 +70,7 @@ class Client:
         """As fila.Client.enqueue_across."""
         return await self._carry_out(self._calls.enqueue_across(tasks, atomic, set))
 
-    async def wait(self, receipt: Receipt, timeout: Optional[Seconds] = float("inf")) -> Result:
+    async def wait(self, receipt: Union[Receipt, str], timeout: Optional[Seconds] = float("inf")) -> Result:
         """As fila.Client.wait."""
         return await self._carry_out(self._calls.wait(receipt, timeout))
 
@@ -79,15 +79,16 @@ class Client:
         return await self._carry_out(self._calls.status(queue, task_id))
 
     async def open_set(self, name: str, queue: str, payload: object = None, *, abandon_after: Optional[Seconds] = None,
-                       parent: str = "", count_redriven: bool = False) -> TaskSet:
+                       parent: str = "", require_success: bool = False, count_redriven: bool = False) -> TaskSet:
         """As fila.Client.open_set."""
-        return await self._carry_out(self._calls.sets.open(name, queue, payload, abandon_after, parent, count_redriven))
+        return await self._carry_out(
+            self._calls.sets.open(name, queue, payload, abandon_after, parent, require_success, count_redriven))
 
-    async def close_set(self, name: str) -> TaskSet:
+    async def close_set(self, name: AnySet, *, accept_failures: bool = False, force: bool = False) -> TaskSet:
         """As fila.Client.close_set."""
-        return await self._carry_out(self._calls.sets.close(name))
+        return await self._carry_out(self._calls.sets.close(name, accept_failures, force))
 
-    async def get_set(self, name: str) -> TaskSet:
+    async def get_set(self, name: AnySet) -> TaskSet:
         """As fila.Client.get_set."""
         return await self._carry_out(self._calls.sets.get(name))
 
@@ -95,13 +96,30 @@ class Client:
         """As fila.Client.list_sets."""
         return await self._carry_out(self._calls.sets.list())
 
-    async def delete_set(self, name: str) -> None:
+    async def delete_set(self, name: AnySet) -> None:
         """As fila.Client.delete_set."""
         await self._carry_out(self._calls.sets.delete(name))
 
-    async def wait_set(self, name: str, timeout: Optional[Seconds] = float("inf")) -> TaskSet:
+    async def wait_set(self, name: Union[AnySet, OutboxSet], timeout: Optional[Seconds] = float("inf")) -> TaskSet:
         """As fila.Client.wait_set."""
         return await self._carry_out(self._calls.sets.wait(name, timeout))
+
+    async def set_members(self, name: AnySet, *, state: str = "") -> AsyncIterator[SetMember]:
+        """As fila.Client.set_members, for `async for`."""
+        request = _set_calls.members_request(name, state)
+        while True:
+            for member in await self._carry_out(self._calls.sets.next_members(request)):
+                yield member
+            if not request.page_token:
+                return
+
+    async def cancel_set_members(self, name: AnySet) -> int:
+        """As fila.Client.cancel_set_members."""
+        return await self._carry_out(self._calls.sets.cancel_members(name))
+
+    async def redrive_set_members(self, name: AnySet) -> int:
+        """As fila.Client.redrive_set_members."""
+        return await self._carry_out(self._calls.sets.redrive_members(name))
 
     async def cancel(self, queue: Union[str, Receipt], task_id: Optional[Label] = None) -> bool:
         """As fila.Client.cancel."""

@@ -6,12 +6,12 @@ import asyncio
 import copy
 import time
 from datetime import datetime
-from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Tuple, TypeVar, Union
+from typing import Any, Callable, Iterable, Iterator, List, Mapping, Optional, Sequence, Tuple, TypeVar, Union
 from zoneinfo import ZoneInfo
 
 from fila import _settings, aio
 from fila._base._steps import Answer, Pause, SharedTry, Steps
-from fila._calls import _calls, _enqueue_hooks, _queue_calls, _status_call
+from fila._calls import _calls, _enqueue_hooks, _queue_calls, _set_calls, _status_call
 from fila._net import _sharing
 from fila._net._member_refresher import MemberRefresher
 from fila._net._process import ProcessWire
@@ -20,7 +20,7 @@ from fila.errors import Failure
 from fila.hooks import Hook
 from fila.queues import Queue, QueueSettings, Rate
 from fila.schedules import Schedule
-from fila.sets import TaskSet
+from fila.sets import AnySet, OutboxSet, SetMember, TaskSet
 from fila.status import TaskStatus
 from fila.tasks import Label, NewTask, Receipt, Result, Seconds
 
@@ -74,9 +74,10 @@ class Client:
         refused."""
         return self._carry_out(self._calls.enqueue_across(tasks, atomic, set))
 
-    def wait(self, receipt: Receipt, timeout: Optional[Seconds] = float("inf")) -> Result:
+    def wait(self, receipt: Union[Receipt, str], timeout: Optional[Seconds] = float("inf")) -> Result:
         """Waits until a task has ended, and returns what its handler returned. Raises TaskFailed if it has failed for good or
-        was replaced, and NotDone after `timeout` seconds. In another process, use Receipt(queue, task_id)."""
+        was replaced, and NotDone after `timeout` seconds. In another process, use Receipt(queue, task_id). It also
+        takes an id that fila.outbox.enqueue has returned in the last 10 minutes."""
         return self._carry_out(self._calls.wait(receipt, timeout))
 
     def status(self, queue: Union[str, Receipt], task_id: Optional[Label] = None) -> TaskStatus:
@@ -86,34 +87,55 @@ class Client:
         return self._carry_out(self._calls.status(queue, task_id))
 
     def open_set(self, name: str, queue: str, payload: object = None, *, abandon_after: Optional[Seconds] = None,
-                 parent: str = "", count_redriven: bool = False) -> TaskSet:
+                 parent: str = "", require_success: bool = False, count_redriven: bool = False) -> TaskSet:
         """Opens a set, which tasks join with set=name. When it is closed and its last member has ended, the payload or
         NewTask is added to the queue, exactly once. Opening the same set again has no effect. If it is never closed, it
         is forgotten when nothing has happened to it for `abandon_after`, 7 days by default.
 
-        With `parent`, that task is a pending member of another set from now on. With count_redriven, a dead member that
-        is redriven before the set has finished is pending again."""
-        return self._carry_out(self._calls.sets.open(name, queue, payload, abandon_after, parent, count_redriven))
+        With `parent`, that task is a pending member of another set from now on. With require_success, it is added only
+        once all members are done. count_redriven has no effect: a set always waits for a redriven member."""
+        return self._carry_out(
+            self._calls.sets.open(name, queue, payload, abandon_after, parent, require_success, count_redriven))
 
-    def close_set(self, name: str) -> TaskSet:
-        """Lets the set finish once no member is pending. Until then it takes new members, so a member can add more."""
-        return self._carry_out(self._calls.sets.close(name))
+    def close_set(self, name: AnySet, *, accept_failures: bool = False, force: bool = False) -> TaskSet:
+        """Lets the set finish once no member is pending. Until then it takes new members, so a member can add more.
+        accept_failures drops its require_success. A set that an outbox has opened is refused without `force`."""
+        return self._carry_out(self._calls.sets.close(name, accept_failures, force))
 
-    def get_set(self, name: str) -> TaskSet:
-        """Returns a set with its counts, or raises NotFound. A finished one is forgotten after 10 minutes."""
+    def get_set(self, name: AnySet) -> TaskSet:
+        """Returns a set with its counts, or raises NotFound. It lasts until 10 minutes after its follow-up ends."""
         return self._carry_out(self._calls.sets.get(name))
 
     def list_sets(self) -> List[TaskSet]:
         """All sets that the caller may see, by name."""
         return self._carry_out(self._calls.sets.list())
 
-    def delete_set(self, name: str) -> None:
-        """Forgets a set without adding its follow-up task. Its members stay in their queues."""
+    def delete_set(self, name: AnySet) -> None:
+        """Forgets a set and its results, without adding its follow-up task. Its members stay in their queues."""
         self._carry_out(self._calls.sets.delete(name))
 
-    def wait_set(self, name: str, timeout: Optional[Seconds] = float("inf")) -> TaskSet:
-        """Waits until the set has finished, even if members have failed. Raises NotDone after `timeout` seconds."""
+    def wait_set(self, name: Union[AnySet, OutboxSet], timeout: Optional[Seconds] = float("inf")) -> TaskSet:
+        """Waits until the set has finished, even if members have failed. If it requires success, it raises SetFailed
+        instead. Raises NotDone after `timeout` seconds."""
         return self._carry_out(self._calls.sets.wait(name, timeout))
+
+    def set_members(self, name: AnySet, *, state: str = "") -> Iterator[SetMember]:
+        """The set's members with their results, which it reads page by page. In a follow-up, pass task.finished_set.
+        `state` chooses those that are "pending", "done", "dead" or "cancelled"; "failed" means the last two."""
+        request = _set_calls.members_request(name, state)
+        while True:
+            yield from self._carry_out(self._calls.sets.next_members(request))
+            if not request.page_token:
+                return
+
+    def cancel_set_members(self, name: AnySet) -> int:
+        """Cancels the pending members, also of inner sets, and returns how many. A task that another set or caller has
+        added too goes on, but this set no longer waits for it. It needs `admin`."""
+        return self._carry_out(self._calls.sets.cancel_members(name))
+
+    def redrive_set_members(self, name: AnySet) -> int:
+        """Redrives the dead members, also of inner sets, and returns how many. It needs `admin`."""
+        return self._carry_out(self._calls.sets.redrive_members(name))
 
     def cancel(self, queue: Union[str, Receipt], task_id: Optional[Label] = None) -> bool:
         """Cancels a task, so that it is never delivered again. A handler that has it sees task.lease_lost. It takes a

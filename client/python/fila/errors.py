@@ -110,6 +110,10 @@ class TaskFailed(Error):
         return self.metadata.get("replaced_by", "")
 
 
+class SetFailed(Error):
+    """From wait_set: the set requires success, and only failed members are left. It goes on if they are redriven."""
+
+
 class ResultLost(Error, ValueError):
     """From reading a Result: the task is done, but its result is missing or incomplete."""
 

@@ -176,6 +176,7 @@ class FinishedSet:
     name: str  # the set's name
     done: int  # members that succeeded
     failed: int  # dead, cancelled, purged or expired
+    task_id: str = field(default="", compare=False, repr=False)  # the id of the follow-up task
 
 
 @dataclass(eq=False)
@@ -241,7 +242,7 @@ class Task(_Body):
         """The set whose follow-up task this is; None for other tasks."""
         try:
             return FinishedSet(self.headers["fila-set"], int(self.headers["fila-set-done"]),
-                               int(self.headers["fila-set-failed"]))
+                               int(self.headers["fila-set-failed"]), self.id)
         except (KeyError, ValueError):
             return None
 

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """fila.testing, the album example, and what tests/behaviour does not cover of sets and progress. Needs a build."""
 
+import asyncio
 import os
 import pathlib
 import pickle
@@ -20,10 +21,11 @@ from harness import FILAD, PATIENCE_SECONDS, TOP, main
 sys.path.insert(0, str(TOP / "examples/album"))
 os.environ["FILAD"] = str(FILAD)
 
+import fila.aio
 import fila.testing
 from album_test import Album  # noqa: F401
-from fila._calls import _set_calls
-from fila.v1 import queue_pb2, schedule_pb2
+from fila._calls import _set_calls, _warnings
+from fila.v1 import queue_pb2, schedule_pb2, set_pb2
 
 PROGRAMS = os.environ | {"PYTHONPATH": str(TOP / "client/python"), "PYTHONDONTWRITEBYTECODE": "1"}
 
@@ -105,6 +107,66 @@ class Sets(unittest.TestCase):
         names = [self.client.open_set(f"page-{number}", "next").name for number in range(5)]
         with mock.patch.object(_set_calls, "PAGE_SETS", 2):
             self.assertEqual([each.name for each in self.client.list_sets() if each.name.startswith("page-")], names)
+
+    def test_a_follow_up_reads_the_results_of_its_members_like_those_of_a_wait(self) -> None:
+        def work(task: fila.Task) -> object:
+            if task.id == "dead":
+                raise fila.Reject("no")
+            return b"x" * (1 << 20) if task.id == "large" else {"id": task.id}
+
+        self.client.open_set("read", "read-end")
+        self.client.enqueue_many("read", [fila.NewTask("", id) for id in ("good", "large", "dead", "gone")], set="read")
+        self.assertRaises(fila.NotDone, getattr, next(self.client.set_members("read")), "result")
+        self.client.cancel("read", "gone")
+        self.client.close_set("read")
+        self.assertRaises(fila.Reject, self.cluster.run_tasks, fila.worker("read")(work))
+        members: list[fila.SetMember] = []
+        with mock.patch.object(_set_calls, "PAGE_MEMBERS", 1):
+            self.cluster.run_tasks(
+                fila.worker("read-end")(lambda task: members.extend(self.client.set_members(task.finished_set))))
+        good, large, dead, gone = members
+        self.assertEqual([each.state for each in members], ["done", "done", "dead", "cancelled"])
+        self.assertEqual((good.queue, good.task_id, good.result.json()), ("read", "good", {"id": "good"}))
+        self.assertRaises(fila.ResultLost, large.result.json)
+        self.assertRaises(fila.TaskFailed, getattr, dead, "result")
+        self.assertEqual(list(self.client.set_members("read", state="failed")), [dead, gone])
+        self.assertRaisesRegex(fila.Invalid, "^state", list, self.client.set_members("read", state="lost"))
+
+    def test_an_object_never_stands_for_a_newer_set_with_its_name(self) -> None:
+        old = self.client.open_set("reused", "next")
+        self.client.delete_set(old)
+        self.client.open_set("reused", "next")
+        for gone in old, fila.FinishedSet("reused", 0, 0, old.follow_up.task_id):
+            self.assertRaises(fila.NotFound, list, self.client.set_members(gone))
+        self.assertEqual(list(self.client.set_members(fila.FinishedSet("reused", 0, 0, "a-rerun"))), [])
+
+    def test_a_set_that_requires_success_fails_its_wait_and_recovers(self) -> None:
+        async def recover() -> None:
+            async with fila.aio.Client(self.cluster.servers) as client:
+                strict = await client.open_set("strict", "next", require_success=True)
+                await client.enqueue_many("strict", range(1001), set="strict")
+                await client.close_set(strict)
+                while leased := (await client.call(queue_pb2.DequeueRequest(queue="strict", max_tasks=1000))).tasks:
+                    leases = [{"task_id": task.task_id, "lease_token": task.lease_token} for task in leased]
+                    await client.call(queue_pb2.NackRequest(queue="strict", leases=leases, reject=True))
+                with self.assertRaisesRegex(fila.SetFailed, "set strict requires success, but 1001 of its members"):
+                    await client.wait_set(strict)
+                self.assertEqual(await client.redrive_set_members(strict), 1001)
+                self.assertEqual([each.state async for each in client.set_members(strict)], ["pending"] * 1001)
+
+        asyncio.run(recover())
+        self.assertEqual(self.client.cancel_set_members("strict"), 1001)
+        found = self.client.get_set("strict")
+        self.assertEqual((found.state, found.require_success), ("failed", True))
+        self.client.close_set("strict", accept_failures=True)
+        self.assertEqual(self.client.wait_set("strict").failed, 1001)
+
+    def test_the_set_of_an_outbox_needs_force_and_an_empty_one_is_logged(self) -> None:
+        self.client.call(set_pb2.OpenSetRequest(name="relayed", queue="next", task={}, from_outbox=True))
+        self.assertRaisesRegex(fila.Refused, "outbox", self.client.close_set, "relayed")
+        with mock.patch.dict(_warnings._first, clear=True), self.assertLogs("fila") as logs:
+            self.assertEqual(self.client.close_set("relayed", force=True).state, "finished")
+        self.assertRegex(logs.output[0], "set relayed: .*SET_EMPTY")
 
     def test_call_passes_the_overlap_of_a_schedule(self):
         schedule = schedule_pb2.Schedule(name="report", cron="@daily", overlap=schedule_pb2.OVERLAP_SKIP,

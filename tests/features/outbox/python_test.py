@@ -2,8 +2,10 @@
 """fila.outbox with each driver, on a real PostgreSQL, through the real relay into a node."""
 
 import asyncio
+import concurrent.futures
 import contextlib
 import dataclasses
+import itertools
 import re
 import subprocess
 import sys
@@ -12,10 +14,11 @@ import uuid
 from collections.abc import Iterator
 from datetime import datetime, timedelta, timezone
 from typing import Any
+from unittest import mock
 
 sys.path.append(f"{sys.path[0]}/../..")
 
-from harness import FILA, TOP, main, wait_until
+from harness import FILA, PATIENCE_SECONDS, TOP, main, wait_until
 from harness.cluster import Cluster
 from harness.postgres import Postgres, without_libpq_settings
 
@@ -29,6 +32,8 @@ from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
 import fila
 from fila import outbox
+from fila._base import _outbox_memory
+from fila._calls import _wait_limit
 from fila.hooks import Edit
 from fila.v1 import admin_pb2, queue_pb2
 
@@ -135,6 +140,178 @@ class Drivers(Case):
             with self.subTest(db), self.assertRaisesRegex(TypeError, "^db "):
                 outbox.enqueue(db, "mail", "lost")
 
+    def test_a_cursor_keeps_its_result(self) -> None:
+        two = self.enterContext(contextlib.closing(psycopg2.connect(POSTGRES.url)))
+        three = self.enterContext(psycopg.connect(POSTGRES.url))
+        for db, name in itertools.product((two, three), ([], ["on the server"])):
+            with db.cursor(*name) as cursor:
+                cursor.execute("SELECT generate_series(1, 3)")
+                for number, in cursor:
+                    outbox.enqueue(cursor, "mail", number)
+            db.commit()
+        self.assertEqual(self.column("payload"), ["1", "2", "3"] * 4)
+
+    def test_each_can_name_a_schema_and_a_set_stays_in_its_own(self) -> None:
+        schema, quoted = 'Jobs :a %s $1 "x"', '"Jobs :a %s $1 ""x"""'
+        POSTGRES.psql(f"CREATE SCHEMA {quoted}; SET search_path = {quoted}; {CLUSTER.fila('outbox', 'schema')}")
+        engine = sqlalchemy.create_engine(url_for("psycopg2"), future=True)
+        self.addCleanup(engine.dispose)
+        for db in self.enterContext(contextlib.closing(psycopg2.connect(POSTGRES.url))), Session(engine), self.db:
+            outbox.enqueue(db, "mail", "x", schema=schema)
+            db.commit()
+
+        async def write_a_set() -> None:
+            db = await asyncpg.connect(POSTGRES.url)
+            opened = await outbox.open_set_async(db, "apart", "reports", schema=schema)
+            await outbox.enqueue_async(db, "mail", "x", set=opened)
+            with self.assertRaisesRegex(fila.Invalid, "^schema"):
+                await outbox.enqueue_async(db, "mail", "x", set=opened, schema="public")
+            await outbox.close_set_async(db, opened)
+            await db.close()
+
+        asyncio.run(write_a_set())
+        self.assertEqual((POSTGRES.psql(f"SELECT count(*) FROM {quoted}.fila_outbox").strip(), self.column("id")),
+                         ("6", []))
+
+    def test_a_connection_with_raw_cursors_gets_their_placeholders(self) -> None:
+        class RawCursor(psycopg.Cursor):
+            """Stands for that of psycopg 3.2, which Debian 12 lacks."""
+
+            def execute(self, query: str, values: Any, **options: Any) -> Any:
+                return super().execute(re.sub(r"\$\d", "%s", query.replace("%", "%%")), values, **options)
+
+        with psycopg.connect(POSTGRES.url, cursor_factory=RawCursor) as db:
+            outbox.enqueue(db.cursor(), "mail", "raw")
+        self.assertEqual(self.column("payload"), ["raw"])
+
+    def test_a_session_with_binds_uses_its_only_database(self) -> None:
+        orders, users = (sqlalchemy.Table(name, sqlalchemy.MetaData()) for name in ("orders", "users"))
+        one, other = (sqlalchemy.create_engine(url_for("psycopg2"), future=True) for _ in range(2))
+        self.addCleanup(one.dispose)
+        for db in Session(binds={orders: one, users: one}), scoped_session(sessionmaker(binds={orders: one})):
+            outbox.enqueue(db, "mail", "rolled back")
+            db.rollback()
+            outbox.enqueue(db, "mail", "kept")
+            db.commit()
+        self.assertEqual(self.column("payload"), ["kept"] * 2)
+        with self.assertRaisesRegex(TypeError, "several databases"):
+            outbox.enqueue(Session(binds={orders: one, users: other}), "mail", "lost")
+
+
+class Sets(Case):
+    def test_several_transactions_fill_a_set_whose_follow_up_comes_after_all_members(self) -> None:
+        for part in "ab":
+            with self.db.transaction():
+                year = outbox.open_set(self.db, "year", "reports", require_success=True, abandon_after=3600)
+                may = outbox.open_set(self.db, "may", "zips", fila.NewTask("zip", priority=3), parent=year)
+                outbox.enqueue(self.db, "mail", part, set=may)
+                outbox.enqueue(self.db, "other", fila.NewTask(part, set=may))
+        outbox.close_set(self.db, may)
+        outbox.close_set(self.db, year)
+        self.relay()
+        self.assertEqual(self.column("error"), [])
+        self.assertEqual([(each.name, each.state, each.pending, each.parent, each.require_success)
+                          for each in CLUSTER.client.list_sets()],
+                         [("may", "closed", 4, "year", True), ("year", "closed", 1, "", True)])
+        self.assertEqual([task.text for task in self.delivered() + self.delivered("other")], list("abab"))
+        self.assertEqual([(task.text, task.priority, task.finished_set) for task in self.delivered("zips")],
+                         [("zip", 3, fila.FinishedSet("may", 4, 0))])
+        self.assertEqual(CLUSTER.client.wait_set(year).done, 1)
+
+    def test_the_example_of_the_guide_works(self) -> None:
+        example, = re.findall(r"^```py\n(with connection.*?)^```", (TOP / "docs/clients/python.md").read_text(),
+                              re.M | re.S)
+        names = {"connection": self.db, "fila": fila, "client": CLUSTER.client}
+        running = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(exec, example, names)
+        self.addCleanup(CLUSTER.clear)  # ends its wait
+        wait_until("it has committed", lambda: self.column("id") or running.done())
+        self.relay()
+        self.assertEqual([task.text for task in self.delivered("photos")], ["a.jpg", "b.jpg"])
+        running.result(PATIENCE_SECONDS)
+        self.assertEqual(names["finished"].done, 2)
+
+    def test_a_mix_with_direct_calls_fails_at_once(self) -> None:
+        class Joining(fila.Hook):
+            def around_enqueue(self, call: fila.Enqueue) -> contextlib.AbstractContextManager[Edit]:
+                return contextlib.nullcontext(lambda task: setattr(task, "set", "direct"))
+
+        db, client = self.db, CLUSTER.client
+        direct, opened = client.open_set("direct", "reports"), outbox.open_set(db, "rows", "reports")
+        for number, call in enumerate([
+                lambda: outbox.enqueue(db, "mail", "x", set="direct"), lambda: outbox.close_set(db, direct),
+                lambda: outbox.enqueue(db, "mail", fila.NewTask("x", set="direct")), lambda: fila.OutboxSet("direct"),
+                lambda: outbox.enqueue(db, "mail", "x", hooks=[Joining()]), lambda: outbox.close_set(db, "direct"),
+                lambda: outbox.open_set(db, "inner", "reports", parent="direct"), lambda: client.close_set(opened),
+                lambda: client.enqueue("mail", "x", set=opened), lambda: client.enqueue_many("mail", [1], set=opened),
+                lambda: client.open_set("inner", "reports", parent=opened), lambda: client.delete_set(opened)]):
+            with self.subTest(number), self.assertRaisesRegex(TypeError, r"fila\.outbox\."):
+                call()
+        self.assertEqual(len(self.column("id")), 1)
+        self.assertRaises(fila.NotFound, client.close_set, "rows")
+        self.relay()
+        self.assertRaisesRegex(fila.Refused, "through an outbox", client.close_set, "rows")
+
+    def test_a_wrong_argument_is_named(self) -> None:
+        for name, arguments in (("name", {"name": "No name"}), ("abandon_after", {"abandon_after": 0.5}),
+                                ("payload", {"payload": fila.NewTask("x", id="mine")})):
+            with self.subTest(name), self.assertRaisesRegex(fila.Invalid, f"^{name}"):
+                outbox.open_set(self.db, **{"name": "album", "queue": "zips", **arguments})
+        self.assertEqual(self.column("id"), [])
+
+    def test_a_running_member_adds_no_rows_to_its_own_set(self) -> None:
+        def plain(task: fila.Task) -> str:
+            outbox.enqueue(self.db, "mail", "elsewhere", set=other)
+            try:
+                return outbox.enqueue(self.db, "mail", "overtaken", set=own)
+            except fila.Invalid as error:
+                return str(error)
+            finally:
+                CLUSTER.client.stop()
+
+        async def on_loop(task: fila.Task) -> str:
+            return plain(task)
+
+        own, other = (outbox.open_set(self.db, name, "reports") for name in ("own", "other"))
+        CLUSTER.client.open_set("own", "reports")
+        for run, handler in (CLUSTER.client.run, plain), (CLUSTER.client.run, on_loop), (CLUSTER.run_tasks, plain):
+            receipt = CLUSTER.client.enqueue("work", "x", set="own")
+            run(fila.worker("work")(handler))
+            self.assertIn("is a member of own", CLUSTER.client.wait(receipt).text)
+        outbox.enqueue(self.db, "mail", "from outside", set=own)
+        self.assertEqual(self.column("payload")[2:], ["elsewhere"] * 3 + ["from outside"])
+
+
+class Waits(Case):
+    def test_a_wait_begins_before_the_row_has_arrived(self) -> None:
+        client, task_id = CLUSTER.client, outbox.enqueue(self.db, "mail", "x")
+        self.assertIs(type(task_id), str)
+        for task in task_id, fila.Receipt("mail", task_id):
+            self.assertRaisesRegex(fila.NotDone, "has not come from the outbox", client.wait, task, 0.05)
+        waiting = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(client.wait, task_id, 60)
+        self.relay()
+        CLUSTER.run_tasks(fila.worker("mail")(lambda task: "sent"))
+        self.assertEqual(waiting.result().text, "sent")
+
+    def test_other_unknown_ids_fail_at_once_and_a_row_that_never_comes_fails_later(self) -> None:
+        client, task_id = CLUSTER.client, outbox.enqueue(self.db, "mail", "x")
+        for unknown in fila.Receipt("mail", "unknown"), fila.Receipt("other", task_id):
+            self.assertRaises(fila.NotFound, client.wait, unknown, 0)
+        self.assertRaises(fila.NotFound, client.wait_set, "unknown", 0)
+        self.assertRaisesRegex(TypeError, r"Receipt\(queue, task_id\)", client.wait, "unknown")
+        with mock.patch.object(_wait_limit, "ROW_SECONDS", 0.05):
+            self.assertRaisesRegex(fila.NotFound, "fila outbox status", client.wait, task_id)
+            self.assertRaisesRegex(fila.NotFound, "fila outbox status", client.wait_set,
+                                   outbox.open_set(self.db, "never", "reports"))
+
+    def test_the_memory_of_ids_is_bounded_in_size_and_time(self) -> None:
+        with mock.patch.object(_outbox_memory, "ENTRIES", 3), mock.patch("fila._base._clock.now") as now:
+            now.return_value = 0.0
+            memory = _outbox_memory.Memory()
+            for name in "abcdefg":
+                memory.note(name, "mail")
+            for now.return_value, known in (0.0, "defg"), (601.0, "g"), (1202.0, ""):
+                self.assertEqual("".join(filter(memory.queues_of, "abcdefg")), known)
+
 
 class Tasks(Case):
     def test_payloads_arrive_as_from_a_client_and_text_stays_readable(self) -> None:
@@ -154,9 +331,11 @@ class Tasks(Case):
                   "time_limit": 1.5, "set": "all", "traceparent": TRACEPARENT, "tracestate": "a=b"},
                  {"id": "b", "delay": timedelta(hours=2), "ttl": 9000, "replace_key": "k", "max_delay": 3600}]
         self.assertEqual({"payload", *cases[0], *cases[1]}, {field.name for field in dataclasses.fields(fila.NewTask)})
-        CLUSTER.client.open_set("all", "reports")
+        opened = outbox.open_set(self.db, "all", "reports")
+        self.relay()
         for options in cases:
-            self.assertEqual(outbox.enqueue(self.db, "mail", "x", **options), str(options["id"]))
+            in_outbox = options | {"set": opened} if "set" in options else options
+            self.assertEqual(outbox.enqueue(self.db, "mail", "x", **in_outbox), str(options["id"]))
             CLUSTER.client.enqueue("direct", fila.NewTask("x", **options))
         self.relay()
         for options in cases:

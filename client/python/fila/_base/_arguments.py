@@ -20,7 +20,12 @@ REQUEST_BYTES_MAX = 8 << 20  # whatever a node's max_request_bytes
 NAME_BYTES_MAX = 128
 PRIORITY_MAX = 9
 _QUEUE = re.compile(r"([a-z0-9]([a-z0-9._-]{0,78}[a-z0-9])?)?")
+_NAME_RULE = "of a-z, 0-9, '.', '_' and '-', with a letter or digit at each end"
 _CONTROL = re.compile(r"[\x00-\x1f\x7f]")
+
+
+class OnlyForOutbox:
+    """The base of OutboxSet. A direct call that changes such a set could overtake its rows."""
 
 
 def invalid(name: str, problem: str, reason: str = "") -> Invalid:
@@ -54,15 +59,24 @@ def label(name: str, value: object) -> str:
         return value
     if isinstance(value, (UUID, numbers.Integral)) and not isinstance(value, bool):
         return str(value)
+    if isinstance(value, OnlyForOutbox):
+        raise TypeError(f"{name} is a set of an outbox, and this call could overtake its rows; use "
+                        "fila.outbox.enqueue, open_set and close_set, or its name once the set has arrived")
     return "" if value is None else text(name, value)
 
 
 def queue_name(value: object, name: str = "queue") -> str:
     queue = text(name, value)
     if not _QUEUE.fullmatch(queue):
-        raise invalid(name, "must have up to 80 of a-z, 0-9, '.', '_' and '-', with a letter or digit at each end",
-                      "QUEUE_INVALID")
+        raise invalid(name, f"must have up to 80 {_NAME_RULE}", "QUEUE_INVALID")
     return queue
+
+
+def set_name(value: object) -> str:
+    name = label("name", value)
+    if not name or not _QUEUE.fullmatch(name):
+        raise invalid("name", f"must have 1 to 80 {_NAME_RULE}", "SET_INVALID")
+    return name
 
 
 def headers(value: Any) -> Dict[str, str]:

@@ -11,7 +11,7 @@ import logging
 import random
 from typing import Any, Callable, Iterable, List, Optional, Sequence, Set, Tuple, Union
 
-from fila._base import _arguments, _clock
+from fila._base import _arguments, _clock, _outbox_memory
 from fila._base._ids import FIRST_REQUEST, new_id
 from fila._base._steps import LARGE_BYTES, Answer, Pause, SharedTry, Steps, Try, method_of
 from fila._calls import _enqueue_hooks
@@ -25,7 +25,7 @@ from fila._calls._traces import drop_invalid_traces
 from fila._calls._wait_limit import WaitLimit
 from fila._calls._warnings import log_warnings
 from fila._net._route import Route
-from fila.errors import Error, Failure, NotDone, TaskFailed
+from fila.errors import Error, Failure, NotDone, NotFound, TaskFailed
 from fila.hooks import Edit, Enqueue, Hook
 from fila.status import TaskStatus
 from fila.tasks import Label, NewTask, Receipt, Result, Seconds, duration, receipt_of
@@ -41,6 +41,7 @@ PAUSE_FIRST, PAUSE_MOST = 0.01, 0.5
 HELD_SECONDS = 0.02  # between two looks at whether a held call can go on
 WARNINGS_APART_SECONDS = 10.0  # however many calls have to wait
 SLOWEST_BYTES_PER_SECOND = 8 << 10
+_READS = queue_pb2.WaitTaskRequest, set_pb2.GetSetRequest, set_pb2.ListSetMembersRequest
 
 log = logging.getLogger("fila")
 
@@ -158,7 +159,7 @@ class Calls:
                 maybe_done = not failure.verdict and (maybe_done or error.maybe_done)
                 seconds = max(error.retry_after or 0.0, pause * random.uniform(0.5, 1.0))
                 if not failure.retry or _clock.now() + seconds + LEAST_SECONDS > deadline:
-                    only_reads = isinstance(request, (queue_pb2.WaitTaskRequest, set_pb2.GetSetRequest))
+                    only_reads = isinstance(request, _READS)
                     raise self._final(failure, maybe_done and not only_reads, _clock.now() - began) from None
                 if _clock.now() > max(began + wait + 1.0, self._quiet_until):
                     self._quiet_until = _clock.now() + WARNINGS_APART_SECONDS
@@ -192,15 +193,25 @@ class Calls:
     def status(self, queue: Union[str, Receipt], task_id: Optional[Label]) -> Steps[TaskStatus]:
         return get_status(self.call, queue, task_id)
 
-    def wait(self, receipt: Receipt, timeout: Optional[Seconds]) -> Steps[Result]:
+    def wait(self, receipt: Union[Receipt, str], timeout: Optional[Seconds]) -> Steps[Result]:
         """The result of a task that may not have ended yet."""
-        if not hasattr(receipt, "queue") or not hasattr(receipt, "task_id"):
+        if isinstance(receipt, str) and len(queues := _outbox_memory.tasks.queues_of(receipt)) == 1:
+            receipt = Receipt(queues[0], receipt)
+        if isinstance(receipt, str) or not hasattr(receipt, "queue") or not hasattr(receipt, "task_id"):
             raise _arguments.wrong_type("receipt", "what enqueue has returned, or fila.Receipt(queue, task_id)", receipt)
         request = queue_pb2.WaitTaskRequest(queue=_arguments.queue_name(receipt.queue, "receipt.queue"),
                                             task_id=_arguments.label("receipt.task_id", receipt.task_id))
         limit = WaitLimit(timeout, self.timeout)
+        may_be_a_row = (request.queue or "default") in _outbox_memory.tasks.queues_of(request.task_id)
         while True:
-            response = yield from self._wait_once(request, limit)
+            try:
+                response = yield from self._wait_once(request, limit)
+            except NotFound as missing:
+                if not may_be_a_row:
+                    raise
+                yield from limit.await_row(f"task {receipt.task_id}", missing)
+                continue
+            may_be_a_row = False
             if response.end == queue_pb2.TASK_END_DONE:
                 if response.result_problem:
                     log.warning("task %s is done, but: %s", receipt.task_id, response.result_problem)

@@ -2,27 +2,48 @@
 
 from __future__ import annotations
 
-from typing import Any, Callable, List, Optional, Sequence
+from typing import Any, Callable, Dict, List, Optional, Sequence, Union
 
-from fila._base import _arguments
-from fila._base._steps import Pause, Steps
+from fila._base import _arguments, _outbox_memory
+from fila._base._steps import Steps
 from fila._calls import _enqueue_hooks
 from fila._calls._wait_limit import WaitLimit
-from fila.errors import NotDone, NotFound
+from fila.errors import NotDone, NotFound, SetFailed
 from fila.hooks import Edit, Enqueue, Hook
-from fila.sets import TaskSet
-from fila.tasks import Receipt, Seconds, duration_option, new_task
+from fila.sets import AnySet, OutboxSet, SetMember, TaskSet
+from fila.tasks import FinishedSet, Receipt, Result, Seconds, duration_option, new_task
 from fila.v1 import set_pb2
 
-PAGE_SETS = 1000
-POLL_FIRST, POLL_MOST = 0.02, 1.0  # seconds
+PAGE_SETS = PAGE_MEMBERS = 1000
 
 _STATES = {number: name.rpartition("_")[2].lower() for name, number in set_pb2.SetState.items()}
+_MEMBER_STATES = {number: name.rpartition("_")[2].lower() for name, number in set_pb2.SetMemberState.items() if number}
+_FILTERS: Dict[str, List[str]] = {
+    "": [], **{name: [name] for name in _MEMBER_STATES.values()}, "failed": ["dead", "cancelled"]}
 
 
 def _set_of(message: set_pb2.TaskSet) -> TaskSet:
     return TaskSet(message.name, _STATES.get(message.state, ""), message.pending, message.done, message.failed,
-                   Receipt(message.queue, message.task_id), message.parent, message.count_redriven)
+                   Receipt(message.queue, message.task_id), message.parent, message.count_redriven,
+                   message.require_success)
+
+
+def _name_of(which: AnySet) -> str:
+    """The id of a follow-up task finds its set even if a newer one has the name. A rerun of it has another id."""
+    if isinstance(which, TaskSet):
+        return which.follow_up.task_id
+    if isinstance(which, FinishedSet):
+        return which.task_id if which.task_id.startswith("set:") else which.name
+    return _arguments.label("name", which)
+
+
+def members_request(which: AnySet, state: str) -> set_pb2.ListSetMembersRequest:
+    if which is None:  # the finished_set of a task that follows no set
+        raise _arguments.wrong_type("name", "a set or its name", which)
+    if _arguments.text("state", state) not in _FILTERS:
+        raise _arguments.invalid("state", f"must be one of {', '.join(filter(None, _FILTERS))}", "MEMBER_STATE_INVALID")
+    return set_pb2.ListSetMembersRequest(name=_name_of(which), with_results=True, page_size=PAGE_MEMBERS,
+                                         states=[f"SET_MEMBER_STATE_{each.upper()}" for each in _FILTERS[state]])
 
 
 class SetCalls:
@@ -34,9 +55,10 @@ class SetCalls:
         self._call = call
 
     def open(self, name: str, queue: str, payload: object, abandon_after: Optional[Seconds], parent: str,
-             count_redriven: bool) -> Steps[TaskSet]:
+             require_success: bool, count_redriven: bool) -> Steps[TaskSet]:
         request = set_pb2.OpenSetRequest(name=_arguments.label("name", name), queue=_arguments.queue_name(queue),
-                                         task=new_task(payload).message(), count_redriven=bool(count_redriven))
+                                         task=new_task(payload).message(), require_success=bool(require_success),
+                                         count_redriven=bool(count_redriven))
         parent = _arguments.label("parent", parent) or request.task.set
         if request.task.set not in ("", parent):
             raise _arguments.invalid("parent", "differs from the set of the follow-up task")
@@ -52,12 +74,13 @@ class SetCalls:
         response = yield from _enqueue_hooks.enqueue(self._hooks, Enqueue(request.queue, follow_up=True), send)
         return _set_of(response.set)
 
-    def close(self, name: str) -> Steps[TaskSet]:
-        response = yield from self._call(set_pb2.CloseSetRequest(name=_arguments.label("name", name)))
+    def close(self, name: AnySet, accept_failures: bool, force: bool) -> Steps[TaskSet]:
+        response = yield from self._call(
+            set_pb2.CloseSetRequest(name=_name_of(name), accept_failures=bool(accept_failures), force=bool(force)))
         return _set_of(response.set)
 
-    def get(self, name: str, timeout: Optional[float] = None) -> Steps[TaskSet]:
-        response = yield from self._call(set_pb2.GetSetRequest(name=_arguments.label("name", name)), timeout=timeout)
+    def get(self, name: AnySet, timeout: Optional[float] = None) -> Steps[TaskSet]:
+        response = yield from self._call(set_pb2.GetSetRequest(name=_name_of(name)), timeout=timeout)
         return _set_of(response.set)
 
     def list(self) -> Steps[List[TaskSet]]:
@@ -70,21 +93,54 @@ class SetCalls:
                 return sets
             request.page_token = response.next_page_token
 
-    def delete(self, name: str) -> Steps[None]:
+    def delete(self, name: AnySet) -> Steps[None]:
         try:
-            yield from self._call(set_pb2.DeleteSetRequest(name=_arguments.label("name", name)))
+            yield from self._call(set_pb2.DeleteSetRequest(name=_name_of(name)))
         except NotFound as error:
             if not error.maybe_done:  # otherwise a try whose answer was lost has deleted it
                 raise
 
-    def wait(self, name: str, timeout: Optional[Seconds]) -> Steps[TaskSet]:
-        limit, pause = WaitLimit(timeout, self._timeout), POLL_FIRST
+    def wait(self, which: Union[AnySet, OutboxSet], timeout: Optional[Seconds]) -> Steps[TaskSet]:
+        name = which.name if isinstance(which, OutboxSet) else _name_of(which)
+        may_be_a_row = bool(_outbox_memory.sets.queues_of(name))
+        limit = WaitLimit(timeout, self._timeout)
         while True:
-            found: TaskSet = yield from limit.call(lambda seconds, _: self.get(name, seconds))
+            try:
+                found: TaskSet = yield from limit.call(lambda seconds, _: self.get(name, seconds))
+            except NotFound as missing:
+                if not may_be_a_row:
+                    raise
+                yield from limit.await_row(f"set {name}", missing)
+                continue
+            may_be_a_row = False
             if found.state == "finished":
                 return found
+            if found.state == "failed":
+                raise SetFailed(f"set {found.name} requires success, but {found.failed} of its members failed; redrive "
+                                "them, or close it with accept_failures=True")
             if not limit.left:
-                raise NotDone(f"set {name} has not finished within {limit.seconds:g} s: it is {found.state}, with "
-                              f"{found.pending} pending")
-            yield Pause(min(pause, limit.left))
-            pause = min(pause * 1.5, POLL_MOST)
+                raise NotDone(f"set {found.name} has not finished within {limit.seconds:g} s: it is {found.state}, "
+                              f"with {found.pending} pending")
+            yield from limit.pause()
+
+    def next_members(self, request: set_pb2.ListSetMembersRequest) -> Steps[List[SetMember]]:
+        """One page, which can be empty. It moves the request on; after the last page, that has no token."""
+        response = yield from self._call(request)
+        request.page_token = response.next_page_token
+        return [SetMember(each.queue, each.task_id, _MEMBER_STATES.get(each.state, ""), each.inner_set,
+                          Result(each.result, each.result_problem)) for each in response.members]
+
+    def cancel_members(self, name: AnySet) -> Steps[int]:
+        return self._sum_of_pages(set_pb2.CancelSetMembersRequest(name=_name_of(name)), "cancelled")
+
+    def redrive_members(self, name: AnySet) -> Steps[int]:
+        return self._sum_of_pages(set_pb2.RedriveSetMembersRequest(name=_name_of(name)), "redriven")
+
+    def _sum_of_pages(self, request: Any, count: str) -> Steps[int]:
+        total = 0
+        while True:
+            response = yield from self._call(request)
+            total += getattr(response, count)
+            if not response.next_page_token:
+                return total
+            request.page_token = response.next_page_token

@@ -6,12 +6,14 @@ import math
 from typing import Any, Callable, Optional, Set
 
 from fila._base import _arguments, _clock
-from fila._base._steps import Steps
-from fila.errors import NotDone, Unavailable
+from fila._base._steps import Pause, Steps
+from fila.errors import NotDone, NotFound, Unavailable
 from fila.tasks import Seconds
 
 ANSWER_SECONDS = 1.0  # beyond the timeout, for the last answer to arrive
 CROWD_SECONDS = 0.002  # more for each other wait of this process, whose calls can be ahead
+ROW_SECONDS = 60.0  # for a row of an outbox to reach the cluster
+POLL_FIRST, POLL_MOST = 0.02, 1.0  # seconds
 
 _calling: Set[WaitLimit] = set()
 
@@ -23,12 +25,29 @@ class NoAnswerInTime(NotDone, Unavailable):
 class WaitLimit:
     def __init__(self, timeout: Optional[Seconds], call_timeout: float) -> None:
         self.seconds = math.inf if timeout is None else _arguments.seconds("timeout", timeout)
-        self._until = _clock.now() + self.seconds
+        self._began = _clock.now()
+        self._until = self._began + self.seconds
+        self._pause = POLL_FIRST
         self._call_timeout = call_timeout
 
     @property
     def left(self) -> float:
         return max(0.0, self._until - _clock.now())
+
+    def pause(self) -> Steps[None]:
+        """Between two looks; longer each time."""
+        yield Pause(min(self._pause, self.left))
+        self._pause = min(self._pause * 1.5, POLL_MOST)
+
+    def await_row(self, what: str, missing: NotFound) -> Steps[None]:
+        """Pauses after the cluster did not know what this process has written to an outbox, or gives up."""
+        why = "its transaction was not committed, or `fila outbox status` says why its row stays"
+        if not self.left:
+            raise NotDone(f"{what} has not come from the outbox within {self.seconds:g} s") from None
+        if _clock.now() - self._began > ROW_SECONDS:
+            missing.args = (f"{what} has not come from the outbox within {ROW_SECONDS:g} s: {why}. {missing}",)
+            raise missing
+        yield from self.pause()
 
     def call(self, call: Callable[[float, float], Steps[Any]], wait_most: float = 0.0) -> Steps[Any]:
         """`call` gets its timeout, and how long the node can wait on top."""

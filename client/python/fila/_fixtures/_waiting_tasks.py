@@ -9,6 +9,7 @@ import math
 import sys
 from typing import Any, Callable, Iterator, List, Optional, Sequence
 
+from fila._base._own_set import own_set
 from fila._work import _checkpoints
 from fila._work._contexts import own_context
 from fila._work._handlers import call_epilogue
@@ -74,6 +75,7 @@ def _run(client: Client, worker: Worker, task: Task) -> None:
         _checkpoints.check(task, client.call(_checkpoints.request_for(task, checkpoint, LEASE_SECONDS)))
 
     setattr(task, "_save", save)
+    own_set.set(task.set)
     try:
         value = worker.handler(task)
         settlement = after_success(task, _awaited(value) if inspect.isawaitable(value) else value)

@@ -17,6 +17,7 @@ import threading
 from typing import Any, Callable, Optional, Set, Tuple
 
 from fila._base import _clock
+from fila._base._own_set import own_set
 from fila._base._threads import new_queue
 from fila._work._policy import URGENT_SECONDS
 from fila._work._settlement import taken_over
@@ -323,6 +324,7 @@ def _abandon(coroutine: "asyncio.Task[Outcome]") -> None:
 
 
 def _call(attempt: Attempt, handler: Callable[[Task], object]) -> Outcome:
+    own_set.set(attempt.task.set)
     began = _clock.now()
     try:
         return taken_over(handler(attempt.task)), None
@@ -333,6 +335,7 @@ def _call(attempt: Attempt, handler: Callable[[Task], object]) -> Outcome:
 
 
 async def _await(attempt: Attempt, handler: Callable[[], Any]) -> Outcome:
+    own_set.set(attempt.task.set)
     began = _clock.now()
     try:
         value = handler()
