@@ -25,8 +25,9 @@ const (
 	ErrQueueNotFound    Reason = "QUEUE_NOT_FOUND"
 	ErrQueuePaused      Reason = "QUEUE_PAUSED"
 	ErrScheduleNotFound Reason = "SCHEDULE_NOT_FOUND"
-	ErrSetAside         Reason = "SET_ASIDE"   // the node serves nothing, because its data does not belong to its cluster
-	ErrSetDiffers       Reason = "SET_DIFFERS" // another set has this name
+	ErrSetAside         Reason = "SET_ASIDE"       // the node serves nothing, because its data does not belong to its cluster
+	ErrSetDiffers       Reason = "SET_DIFFERS"     // another set has this name
+	ErrSetFromOutbox    Reason = "SET_FROM_OUTBOX" // only a row of that outbox closes the set
 	ErrSetNotFound      Reason = "SET_NOT_FOUND"
 	ErrSetNotOpen       Reason = "SET_NOT_OPEN"     // a task names a set that does not exist or has finished
 	ErrTaskIDConflict   Reason = "TASK_ID_CONFLICT" // another task has this id

@@ -21,6 +21,7 @@ func TestEverydayCallsNeedNoProtobuf(t *testing.T) {
 	t.Run("Schedules", func(t *testing.T) { checkSchedules(t, client) })
 	t.Run("Retries", func(t *testing.T) { checkRetries(t, client) })
 	t.Run("Warnings", func(t *testing.T) { checkWarnings(t, servers) })
+	t.Run("SetMembers", func(t *testing.T) { checkSetMembers(t, servers) })
 }
 
 func checkCancel(t *testing.T, client *fila.Client) {

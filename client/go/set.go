@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -31,7 +32,9 @@ type Set struct {
 	// The follow-up task is a pending member of this other set from now on. If that does not exist or has finished, the
 	// error is ErrSetNotOpen.
 	Parent string
-	// A dead member that is redriven before the set has finished is pending again.
+	// Add the follow-up task only once all members are done. The sets inside this one inherit that.
+	RequireSuccess bool
+	// It has no effect: a set always waits for a redriven member.
 	CountRedriven bool
 }
 
@@ -42,12 +45,17 @@ const (
 	SetOpen     SetState = "open"
 	SetClosed   SetState = "closed"   // it waits for its members
 	SetFinished SetState = "finished" // its follow-up task was added
+	SetFailed   SetState = "failed"   // it requires success, and only failed members are left
 )
+
+// ErrSetFailed is what WaitSet returns for a set in the state SetFailed. The set goes on if its members are redriven.
+var ErrSetFailed = errors.New("the set requires success, but members have failed")
 
 var setStates = map[filapb.SetState]SetState{
 	filapb.SetState_SET_STATE_OPEN:     SetOpen,
 	filapb.SetState_SET_STATE_CLOSED:   SetClosed,
 	filapb.SetState_SET_STATE_FINISHED: SetFinished,
+	filapb.SetState_SET_STATE_FAILED:   SetFailed,
 }
 
 // SetStatus is a set with its counts.
@@ -56,18 +64,20 @@ type SetStatus struct {
 	State SetState
 	// Its members. Dead, cancelled, purged and expired ones have failed.
 	Pending, Done, Failed int64
-	// Its follow-up task. Once the set has finished, Client.Wait returns the result of this task.
+	// Its follow-up task. Once the set has finished, Client.Wait returns the result of this task. Except in OpenSet,
+	// TaskID can stand for the set's name, and finds the set even if a newer one has taken that.
 	Queue, TaskID string
-	// As in Set. Delivery.FinishedSet does not know CountRedriven.
-	Parent        string
-	CountRedriven bool
+	// As in Set. Delivery.FinishedSet knows only Parent.
+	Parent         string
+	RequireSuccess bool
+	CountRedriven  bool
 }
 
 func statusOf(set *filapb.TaskSet) SetStatus {
 	return SetStatus{
 		Name: set.GetName(), State: setStates[set.GetState()], Queue: set.GetQueue(), TaskID: set.GetTaskId(),
 		Pending: int64(set.GetPending()), Done: int64(set.GetDone()), Failed: int64(set.GetFailed()),
-		Parent: set.GetParent(), CountRedriven: set.GetCountRedriven(),
+		Parent: set.GetParent(), RequireSuccess: set.GetRequireSuccess(), CountRedriven: set.GetCountRedriven(),
 	}
 }
 
@@ -87,7 +97,10 @@ func (c *Client) OpenSet(ctx context.Context, set Set) (status SetStatus, err er
 }
 
 func (c *Client) openSet(ctx context.Context, set Set) (SetStatus, error) {
-	request := &filapb.OpenSetRequest{Name: set.Name, Queue: set.Queue, Task: set.FollowUp.message(), CountRedriven: set.CountRedriven}
+	request := &filapb.OpenSetRequest{
+		Name: set.Name, Queue: set.Queue, Task: set.FollowUp.message(),
+		RequireSuccess: set.RequireSuccess, CountRedriven: set.CountRedriven,
+	}
 	request.Task.TaskId = set.FollowUp.ID // no new one: the cluster names this task
 	if set.AbandonAfter != 0 {
 		request.AbandonAfter = durationpb.New(set.AbandonAfter)
@@ -98,11 +111,25 @@ func (c *Client) openSet(ctx context.Context, set Set) (SetStatus, error) {
 
 // CloseSet lets a set finish once no member is pending. Until then it takes new members, so a member can add more.
 func (c *Client) CloseSet(ctx context.Context, name string) (SetStatus, error) {
-	response, err := c.conn.sets().CloseSet(ctx, &filapb.CloseSetRequest{Name: name})
+	return c.CloseSetWith(ctx, name, CloseSetOptions{})
+}
+
+// CloseSetOptions override what keeps a set from finishing.
+type CloseSetOptions struct {
+	// Drop its RequireSuccess, so that it finishes although members have failed.
+	AcceptFailures bool
+	// Close a set that an outbox has opened, although rows for it may still come. Otherwise, that gets ErrSetFromOutbox.
+	Force bool
+}
+
+// CloseSetWith is CloseSet with options. It also works on a closed set.
+func (c *Client) CloseSetWith(ctx context.Context, name string, options CloseSetOptions) (SetStatus, error) {
+	request := &filapb.CloseSetRequest{Name: name, AcceptFailures: options.AcceptFailures, Force: options.Force}
+	response, err := c.conn.sets().CloseSet(ctx, request)
 	return statusOf(response.GetSet()), err
 }
 
-// GetSet returns a set, or ErrSetNotFound. A finished one is forgotten after 10 minutes.
+// GetSet returns a set, or ErrSetNotFound. It is kept until 10 minutes after its follow-up task has ended.
 func (c *Client) GetSet(ctx context.Context, name string) (SetStatus, error) {
 	response, err := c.conn.sets().GetSet(ctx, &filapb.GetSetRequest{Name: name})
 	return statusOf(response.GetSet()), err
@@ -125,7 +152,7 @@ func (c *Client) ListSets(ctx context.Context) ([]SetStatus, error) {
 	}
 }
 
-// DeleteSet forgets a set without adding its follow-up task. Its members stay in their queues.
+// DeleteSet forgets a set and its results, without adding its follow-up task. Its members stay in their queues.
 func (c *Client) DeleteSet(ctx context.Context, name string) error {
 	_, err := c.conn.sets().DeleteSet(ctx, &filapb.DeleteSetRequest{Name: name})
 	if errors.Is(err, ErrSetNotFound) && outcomeUnknown(err) { // an attempt whose answer was lost has deleted it
@@ -134,10 +161,14 @@ func (c *Client) DeleteSet(ctx context.Context, name string) error {
 	return err
 }
 
-// WaitSet waits until a set has finished, even if members have failed. It has no time limit but that of ctx.
+// WaitSet waits until a set has finished, even if members have failed. If it requires success, the error is
+// ErrSetFailed instead. It has no time limit but that of ctx.
 func (c *Client) WaitSet(ctx context.Context, name string) (SetStatus, error) {
 	for pause := setPollMin; ; pause = min(pause*3/2, setPollMax) {
 		set, err := c.GetSet(ctx, name)
+		if set.State == SetFailed {
+			return set, fmt.Errorf("fila: set %s: %w", set.Name, ErrSetFailed)
+		}
 		if set.State == SetFinished || err != nil && !temporary(err) {
 			return set, err
 		}

@@ -1,9 +1,14 @@
 package fila_test
 
 import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 
 	"fila.example/fila"
+	"fila.example/fila/filapb"
 )
 
 func TestAHandlerCanReportWithoutAWorker(t *testing.T) {
@@ -11,5 +16,72 @@ func TestAHandlerCanReportWithoutAWorker(t *testing.T) {
 	task.Progress(1, 2, "half")
 	if set, ok := task.FinishedSet(); ok {
 		t.Errorf("a plain task follows %v", set)
+	}
+}
+
+func checkSetMembers(t *testing.T, servers []string) {
+	ctx, check := t.Context(), succeeds(t)
+	var log strings.Builder
+	client, err := fila.Dial(fila.Config{Servers: servers, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	check(client, err)
+	defer client.Close()
+	list := func(name string, states ...fila.MemberState) (members []fila.SetMember) {
+		for member, err := range client.SetMembers(ctx, name, states...) {
+			check(member, err)
+			members = append(members, member)
+		}
+		return members
+	}
+
+	set, err := client.OpenSet(ctx, fila.Set{Name: "import", Queue: "imported", RequireSuccess: true})
+	check(set, err)
+	tasks := make([]fila.Task, 1002)
+	for i := range tasks {
+		tasks[i].Set = "import"
+	}
+	check(client.EnqueueBatch(ctx, "rows", tasks))
+	check(client.CloseSet(ctx, "import"))
+	api := filapb.NewQueueServiceClient(client.Conn())
+	for _, most := range []uint32{1, 1000, 1} {
+		leased, err := api.Dequeue(ctx, &filapb.DequeueRequest{Queue: "rows", MaxTasks: most})
+		check(leased, err)
+		var leases []*filapb.LeaseRef
+		for _, task := range leased.Tasks {
+			leases = append(leases, &filapb.LeaseRef{TaskId: task.TaskId, LeaseToken: task.LeaseToken})
+		}
+		if len(list("import", fila.MemberDone)) > 0 {
+			check(api.Nack(ctx, &filapb.NackRequest{Queue: "rows", Leases: leases, Reject: true}))
+			continue
+		}
+		leases[0].Result = []byte("42")
+		check(api.Ack(ctx, &filapb.AckRequest{Queue: "rows", Leases: leases}))
+	}
+	if got, err := client.WaitSet(ctx, "import"); !errors.Is(err, fila.ErrSetFailed) || got.State != fila.SetFailed || !got.RequireSuccess {
+		t.Errorf("%+v, %v", got, err)
+	}
+	members := list(set.TaskID)
+	if result, err := members[0].Result(); len(members) != 1002 || string(result) != "42" || err != nil {
+		t.Errorf("%d members, the first with %q, %v", len(members), result, err)
+	}
+	if _, err := members[1].Result(); !errors.Is(err, fila.ErrDead) {
+		t.Errorf("got %v", err)
+	}
+	for _, change := range []func(context.Context, string) (int64, error){client.RedriveSetMembers, client.CancelSetMembers} {
+		if count, err := change(ctx, "import"); count != 1001 || err != nil {
+			t.Errorf("%d, %v", count, err)
+		}
+	}
+	if got, err := client.CloseSetWith(ctx, "import", fila.CloseSetOptions{AcceptFailures: true}); got.State != fila.SetFinished {
+		t.Errorf("%+v, %v", got, err)
+	}
+
+	relayed := &filapb.OpenSetRequest{Name: "relayed", Queue: "imported", Task: &filapb.NewTask{}, FromOutbox: true}
+	check(filapb.NewSetServiceClient(client.Conn()).OpenSet(ctx, relayed))
+	if _, err := client.CloseSet(ctx, "relayed"); !errors.Is(err, fila.ErrSetFromOutbox) {
+		t.Errorf("got %v", err)
+	}
+	check(client.CloseSetWith(ctx, "relayed", fila.CloseSetOptions{Force: true}))
+	if !strings.Contains(log.String(), "reason=SET_EMPTY set=relayed") {
+		t.Errorf("the log has %q", log.String())
 	}
 }

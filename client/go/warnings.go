@@ -30,6 +30,8 @@ func (c *conn) logWarnings(ctx context.Context, request, response any) {
 		}
 	case *filapb.OpenSetResponse:
 		log("set", response.Set.GetName(), response.Warning)
+	case *filapb.CloseSetResponse:
+		log("set", response.Set.GetName(), response.Warning)
 	case *filapb.CreateScheduleResponse:
 		create, _ := request.(*filapb.CreateScheduleRequest)
 		log("schedule", create.GetSchedule().GetName(), response.Warning)
