@@ -80,7 +80,9 @@ export class Attempt implements ResumableTask {
 
   get finishedSet(): Task["finishedSet"] {
     const {"fila-set": name, "fila-set-done": done, "fila-set-failed": failed} = this.headers;
-    return name && done && failed ? {name, done: Number(done), failed: Number(failed)} : undefined;
+    if (!name || !done || !failed) return undefined;
+    // Not enumerable, so that a program can compare the counts.
+    return Object.defineProperty({name, done: Number(done), failed: Number(failed)}, "followUp", {value: {queue: this.queue, id: this.id}});
   }
 
   get signal(): AbortSignal {

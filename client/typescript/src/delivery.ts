@@ -32,8 +32,8 @@ export interface Task<Data = unknown> {
   readonly group: string;
   /** The set of which it is a member. */
   readonly set: string;
-  /** In a set's follow-up task: that set. */
-  readonly finishedSet?: {name: string; done: number; failed: number};
+  /** In a set's follow-up task: that set, for client.sets.members. */
+  readonly finishedSet?: {name: string; done: number; failed: number; readonly followUp?: {queue: string; id: string}};
   readonly enqueuedAt: Date;
   /** The producer's W3C trace context. Next tasks without their own get it. */
   readonly traceparent: string;

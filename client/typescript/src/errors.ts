@@ -54,6 +54,11 @@ export class TaskFailed extends Error {
   }
 }
 
+/** The set requires success, and only failed members are left. It goes on if they are redriven. */
+export class SetFailed extends Error {
+  override name = "SetFailed";
+}
+
 /** The task or set has not ended in time. It goes on. */
 export class NotDone extends Error {
   override name = "NotDone";
@@ -64,7 +69,7 @@ export class ResultLost extends Error {
   override name = "ResultLost";
 }
 
-shareAmongCopies({FilaError, BatchError, TaskFailed, NotDone, ResultLost});
+shareAmongCopies({FilaError, BatchError, TaskFailed, SetFailed, NotDone, ResultLost});
 
 /** @internal Makes instanceof true for the errors of other copies of this package, as in a workspace. */
 export function shareAmongCopies(classes: Record<string, {prototype: object}>): void {

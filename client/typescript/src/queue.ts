@@ -1,9 +1,10 @@
 // One queue, with the types of its payloads and results.
 
 import type {Calls} from "./calls.js";
-import {contentIn, dateIn, decode, durationOf, encode, exact, Format, nameOf, wordIn} from "./encoding.js";
-import {hasReason, NotDone, ResultLost, TaskFailed} from "./errors.js";
+import {dateIn, durationOf, encode, exact, Format, nameOf, wordIn} from "./encoding.js";
+import {hasReason, NotDone, TaskFailed} from "./errors.js";
 import {checked, limitArguments, oneOf} from "./options.js";
+import {lost, ResultFields, resultIn} from "./results.js";
 import {QueueSettings, settingsIn, updateOf} from "./settings.js";
 import {copyOf, Label, labelOf, listOf, NewTask, Receipt, State, TaskOptions} from "./tasks.js";
 import {jitter, now, sleep} from "./timers.js";
@@ -59,10 +60,7 @@ export interface QueueStats {
   settings: QueueSettings;
 }
 
-interface Ending {
-  result?: string;
-  result_text?: string;
-  result_problem: string;
+interface Ending extends ResultFields {
   reason: string;
   replaced_by?: string;
 }
@@ -132,7 +130,7 @@ export class Queue<Data = unknown, Result = unknown> {
           {task_id: id, wait: durationOf("timeout", wait)}, {signal, isPoll: !wait}).finally(() => client.waits -= places);
         const end = wordIn(answer.end), why = answer.reason && `: ${answer.reason}`;
         if (end === "done") {
-          const {result, problem} = this.resultIn(answer);
+          const {result, problem} = resultIn<Result>(answer, this.format, `client.queue("${this.name}"`);
           if (problem) throw lost(id, problem);
           return result as Result;
         }
@@ -151,7 +149,7 @@ export class Queue<Data = unknown, Result = unknown> {
     const found = await unlessUnknown(this.client.calls.call<StatusMessage>("GET", path));
     if (!found) return undefined;
     const state = wordIn(found.state).replace("acked", "done") as State, report = found.progress;
-    const ending = state === "done" ? this.resultIn(found) : {};
+    const ending = state === "done" ? resultIn<Result>(found, this.format, `client.queue("${this.name}"`) : {};
     const status = {
       state, attempt: found.attempt, reason: ending.problem || found.reason, replacedBy: found.replaced_by ?? "",
       enqueuedAt: dateIn(found.enqueue_time), dueAt: dateIn(found.due_time), endedAt: dateIn(found.end_time),
@@ -210,20 +208,8 @@ export class Queue<Data = unknown, Result = unknown> {
     if (task.queue !== this.name) throw new TypeError(`this receipt is of queue ${task.queue}, not of ${this.name}`);
     return labelOf("a task's id", task.id);
   }
-
-  private resultIn(ending: Ending): {result?: Result; problem?: string} {
-    if (ending.result_problem) return {problem: ending.result_problem};
-    try {
-      return {result: decode(contentIn(ending.result_text, ending.result), this.format) as Result};
-    } catch {
-      const [wanted, format] = ending.result_text === undefined ? ["UTF-8", "bytes"] : ["JSON", "text"];
-      return {problem: `its result is not ${wanted}; read it with client.queue("${this.name}", {format: "${format}"})`};
-    }
-  }
 }
 limitArguments(Queue.prototype, {enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1});
-
-const lost = (id: string, problem?: string): ResultLost => new ResultLost(`task ${id} is done, but: ${problem}`);
 
 async function unlessUnknown<Value>(call: Promise<Value>): Promise<Value | undefined> {
   try {

@@ -9,7 +9,7 @@ export interface Answer extends Warned {
   receipt?: Warned;
   receipts?: Warned[];
   results?: Answer[];
-  set?: object;
+  set?: {name: string};
 }
 
 export type Warn = (reason: string, text: string) => void;
@@ -17,7 +17,7 @@ export type Warn = (reason: string, text: string) => void;
 export function reportWarnings(request: {name?: string} | undefined, answer: Answer, warn: Warn): void {
   const report = (kind: string, name: string | undefined, {warning}: Warned) =>
     warning && warn(warning.reason, `fila: ${kind} ${name}: ${warning.message} (${warning.reason}, logged only once)`);
-  report(answer.set ? "set" : "schedule", request?.name, answer);
+  report(answer.set ? "set" : "schedule", answer.set?.name ?? request?.name, answer);
   for (const receipt of answer.receipts ?? (answer.results ?? [answer]).map((each) => each.receipt)) {
     if (receipt) report("task", receipt.task_id, receipt);
   }

@@ -65,7 +65,7 @@ export async function anExtraArgumentIsATypeError() {
   for (const call of [
     () => client.enqueue(task, later), () => client.enqueue(task, task), () => new FetchClient({servers}).enqueue(task, later),
     () => queue.cancel("a", "b"), () => queue.enqueue("name", undefined, later), () => queue.configure({}, {maxAttempts: 1}),
-    () => sets.close("a", "b"), () => sets.list({state: "open"}), () => schedules.pause("a", "b"),
+    () => sets.close("a", {}, "b"), () => sets.list({state: "open"}), () => schedules.pause("a", "b"),
   ]) await assert.rejects(call(), {name: "TypeError", message: /^\w+\(\) takes .* but got \d$/}, String(call));
   for (const call of [
     () => queue.task(1, {}, later), () => queue.work(never, {}, later), () => client.queue(name, {}, later),

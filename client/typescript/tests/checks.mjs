@@ -9,7 +9,7 @@ import {json} from "node:stream/consumers";
 import {setTimeout as sleep} from "node:timers/promises";
 import {MessagePort} from "node:worker_threads";
 
-import {BatchError, Client, FilaError, NotDone, Reject, ResultLost, Retry, Snooze, TaskFailed} from "fila";
+import {BatchError, Client, FilaError, NotDone, Reject, ResultLost, Retry, SetFailed, Snooze, TaskFailed} from "fila";
 import {Client as FetchClient} from "fila/fetch";
 
 import {Settler} from "./node_modules/fila/dist/node/settler.js";
@@ -535,4 +535,55 @@ export async function aFullGroupHoldsUpNoOther() {
   assert.ok(!hasEnded);
   await queue.configure({maxTasksPerGroup: 0});
   assert.equal((await all).length, groups.length);
+}
+
+export async function aFollowUpReadsItsMembers() {
+  const ends = client.queue(`${name}-end`), members = [];
+  const opened = await client.sets.open(name, ends.task(0));
+  await client.enqueueMany(["good", "large", "dead"].map((id) => queue.task(id, {id, set: name})));
+  const {value: pending} = await client.sets.members(opened).next();
+  assert.throws(() => pending.result, NotDone);
+  await client.sets.close(opened);
+  queue.work((task) => task.id === "dead" ? Promise.reject(new Reject("no")) : task.id === "large" ? "x".repeat(1 << 20) : {of: task.id});
+  ends.work(async (task) => {
+    for await (const member of client.sets.members(task.finishedSet)) members.push(member);
+    return task.finishedSet.followUp.id;
+  });
+  assert.equal(await ends.wait((await client.sets.wait(name)).followUp.id), opened.followUp.id);
+  const [good, large, dead] = members;
+  assert.deepEqual([good, good.result], [{queue: name, id: "good", state: "done", innerSet: ""}, {of: "good"}]);
+  assert.throws(() => large.result, ResultLost);
+  assert.throws(() => dead.result, TaskFailed);
+  assert.deepEqual((await client.sets.members(name, {state: "failed"}).next()).value, dead);
+  await client.sets.delete(opened);
+  await client.sets.open(name, ends.task(0));
+  await assert.rejects(client.sets.get(opened), {reason: "SET_NOT_FOUND"});
+  await client.close();
+}
+
+export async function aSetThatRequiresSuccessRecovers() {
+  const {sets} = client, states = [];
+  await sets.open(name, client.queue(`${name}-end`).task(0), {requireSuccess: true});
+  await queue.enqueueMany(Array(1001).fill(0), {set: name});
+  await sets.close(name);
+  for (const most of [1000, 1]) {
+    const {tasks} = await client.call("POST", `queues/${name}/tasks:dequeue`, {max_tasks: most});
+    const leases = tasks.map((task) => ({task_id: task.task_id, lease_token: task.lease_token}));
+    await client.call("POST", `queues/${name}/tasks:nack`, {leases, reject: true});
+  }
+  await assert.rejects(sets.wait(name), SetFailed);
+  assert.equal(await sets.redriveMembers(name), 1001);
+  for await (const member of sets.members(name)) states.push(member.state);
+  assert.deepEqual(states, Array(1001).fill("pending"));
+  assert.equal(await sets.cancelMembers(name), 1001);
+  assert.equal((await sets.get(name)).state, "failed");
+  assert.equal((await sets.close(name, {acceptFailures: true})).state, "finished");
+}
+
+export async function theSetOfAnOutboxNeedsForce() {
+  const warnings = [], own = new Client({logger: {...quiet, warn: (text) => warnings.push(text)}});
+  await own.call("POST", "sets", {name, queue: name, task: {}, from_outbox: true});
+  await assert.rejects(own.sets.close(name), {reason: "SET_FROM_OUTBOX"});
+  await own.sets.close(name, {force: true});
+  assert.match(warnings.join("\n"), new RegExp(`^fila: set ${name}: .*SET_EMPTY`, "m"));
 }

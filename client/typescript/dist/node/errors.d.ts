@@ -31,6 +31,10 @@ export declare class TaskFailed extends Error {
     /** @param replacedBy the id of the newer task with the same replaceKey, if that has cancelled this one */
     constructor(message: string, state: "dead" | "cancelled", replacedBy?: string);
 }
+/** The set requires success, and only failed members are left. It goes on if they are redriven. */
+export declare class SetFailed extends Error {
+    name: string;
+}
 /** The task or set has not ended in time. It goes on. */
 export declare class NotDone extends Error {
     name: string;

@@ -1,7 +1,7 @@
 "use strict";
 // The errors of this package, and what an answer means for a call. The first comment of queue.proto has the rules.
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.bodyOf = exports.errorOf = exports.hasReason = exports.unavailable = exports.invalid = exports.shareAmongCopies = exports.ResultLost = exports.NotDone = exports.TaskFailed = exports.BatchError = exports.FilaError = void 0;
+exports.bodyOf = exports.errorOf = exports.hasReason = exports.unavailable = exports.invalid = exports.shareAmongCopies = exports.ResultLost = exports.NotDone = exports.SetFailed = exports.TaskFailed = exports.BatchError = exports.FilaError = void 0;
 const CODES = ["OK", "CANCELLED", "UNKNOWN", "INVALID_ARGUMENT", "DEADLINE_EXCEEDED", "NOT_FOUND", "ALREADY_EXISTS",
     "PERMISSION_DENIED", "RESOURCE_EXHAUSTED", "FAILED_PRECONDITION", "ABORTED", "OUT_OF_RANGE", "UNIMPLEMENTED",
     "INTERNAL", "UNAVAILABLE", "DATA_LOSS", "UNAUTHENTICATED"];
@@ -55,6 +55,14 @@ class TaskFailed extends Error {
     }
 }
 exports.TaskFailed = TaskFailed;
+/** The set requires success, and only failed members are left. It goes on if they are redriven. */
+class SetFailed extends Error {
+    constructor() {
+        super(...arguments);
+        this.name = "SetFailed";
+    }
+}
+exports.SetFailed = SetFailed;
 /** The task or set has not ended in time. It goes on. */
 class NotDone extends Error {
     constructor() {
@@ -71,7 +79,7 @@ class ResultLost extends Error {
     }
 }
 exports.ResultLost = ResultLost;
-shareAmongCopies({ FilaError, BatchError, TaskFailed, NotDone, ResultLost });
+shareAmongCopies({ FilaError, BatchError, TaskFailed, SetFailed, NotDone, ResultLost });
 /** @internal Makes instanceof true for the errors of other copies of this package, as in a workspace. */
 function shareAmongCopies(classes) {
     for (const [name, shared] of Object.entries(classes)) {

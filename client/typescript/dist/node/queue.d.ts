@@ -73,6 +73,5 @@ export declare class Queue<Data = unknown, Result = unknown> {
     }): Promise<QueueSettings>;
     private change;
     private idOf;
-    private resultIn;
 }
 export {};

@@ -5,6 +5,7 @@ exports.Queue = void 0;
 const encoding_js_1 = require("./encoding.js");
 const errors_js_1 = require("./errors.js");
 const options_js_1 = require("./options.js");
+const results_js_1 = require("./results.js");
 const settings_js_1 = require("./settings.js");
 const tasks_js_1 = require("./tasks.js");
 const timers_js_1 = require("./timers.js");
@@ -50,9 +51,9 @@ class Queue {
                 const answer = await client.calls.call("POST", `${this.path}/tasks:wait?payloads=text`, { task_id: id, wait: (0, encoding_js_1.durationOf)("timeout", wait) }, { signal, isPoll: !wait }).finally(() => client.waits -= places);
                 const end = (0, encoding_js_1.wordIn)(answer.end), why = answer.reason && `: ${answer.reason}`;
                 if (end === "done") {
-                    const { result, problem } = this.resultIn(answer);
+                    const { result, problem } = (0, results_js_1.resultIn)(answer, this.format, `client.queue("${this.name}"`);
                     if (problem)
-                        throw lost(id, problem);
+                        throw (0, results_js_1.lost)(id, problem);
                     return result;
                 }
                 if (end === "dead")
@@ -75,7 +76,7 @@ class Queue {
         if (!found)
             return undefined;
         const state = (0, encoding_js_1.wordIn)(found.state).replace("acked", "done"), report = found.progress;
-        const ending = state === "done" ? this.resultIn(found) : {};
+        const ending = state === "done" ? (0, results_js_1.resultIn)(found, this.format, `client.queue("${this.name}"`) : {};
         const status = {
             state, attempt: found.attempt, reason: ending.problem || found.reason, replacedBy: found.replaced_by ?? "",
             enqueuedAt: (0, encoding_js_1.dateIn)(found.enqueue_time), dueAt: (0, encoding_js_1.dateIn)(found.due_time), endedAt: (0, encoding_js_1.dateIn)(found.end_time),
@@ -83,7 +84,7 @@ class Queue {
             result: ending.result,
         };
         const get = () => {
-            throw lost(this.idOf(task), ending.problem);
+            throw (0, results_js_1.lost)(this.idOf(task), ending.problem);
         };
         // Not enumerable, so that a program can still log the status, or send it on.
         return ending.problem ? Object.defineProperty(status, "result", { get, enumerable: false }) : status;
@@ -132,21 +133,9 @@ class Queue {
             throw new TypeError(`this receipt is of queue ${task.queue}, not of ${this.name}`);
         return (0, tasks_js_1.labelOf)("a task's id", task.id);
     }
-    resultIn(ending) {
-        if (ending.result_problem)
-            return { problem: ending.result_problem };
-        try {
-            return { result: (0, encoding_js_1.decode)((0, encoding_js_1.contentIn)(ending.result_text, ending.result), this.format) };
-        }
-        catch {
-            const [wanted, format] = ending.result_text === undefined ? ["UTF-8", "bytes"] : ["JSON", "text"];
-            return { problem: `its result is not ${wanted}; read it with client.queue("${this.name}", {format: "${format}"})` };
-        }
-    }
 }
 exports.Queue = Queue;
 (0, options_js_1.limitArguments)(Queue.prototype, { enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1 });
-const lost = (id, problem) => new errors_js_1.ResultLost(`task ${id} is done, but: ${problem}`);
 async function unlessUnknown(call) {
     try {
         return await call;

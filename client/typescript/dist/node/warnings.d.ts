@@ -9,7 +9,9 @@ export interface Answer extends Warned {
     receipt?: Warned;
     receipts?: Warned[];
     results?: Answer[];
-    set?: object;
+    set?: {
+        name: string;
+    };
 }
 export declare type Warn = (reason: string, text: string) => void;
 export declare function reportWarnings(request: {

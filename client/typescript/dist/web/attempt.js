@@ -78,7 +78,9 @@ export class Attempt {
     }
     get finishedSet() {
         const { "fila-set": name, "fila-set-done": done, "fila-set-failed": failed } = this.headers;
-        return name && done && failed ? { name, done: Number(done), failed: Number(failed) } : undefined;
+        if (!name || !done || !failed)
+            return undefined;
+        return Object.defineProperty({ name, done: Number(done), failed: Number(failed) }, "followUp", { value: { queue: this.queue, id: this.id } });
     }
     get signal() {
         this.#hasGivenSignal = true;

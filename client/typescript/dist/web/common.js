@@ -1,1 +1,1 @@
-export { BatchError, FilaError, NotDone, ResultLost, TaskFailed } from "./errors.js";
+export { BatchError, FilaError, NotDone, ResultLost, SetFailed, TaskFailed } from "./errors.js";

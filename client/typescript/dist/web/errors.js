@@ -39,6 +39,12 @@ export class TaskFailed extends Error {
         this.name = "TaskFailed";
     }
 }
+export class SetFailed extends Error {
+    constructor() {
+        super(...arguments);
+        this.name = "SetFailed";
+    }
+}
 export class NotDone extends Error {
     constructor() {
         super(...arguments);
@@ -51,7 +57,7 @@ export class ResultLost extends Error {
         this.name = "ResultLost";
     }
 }
-shareAmongCopies({ FilaError, BatchError, TaskFailed, NotDone, ResultLost });
+shareAmongCopies({ FilaError, BatchError, TaskFailed, SetFailed, NotDone, ResultLost });
 export function shareAmongCopies(classes) {
     for (const [name, shared] of Object.entries(classes)) {
         const mark = Symbol.for(`fila.${name}`);

@@ -1,6 +1,7 @@
-import { contentIn, dateIn, decode, durationOf, encode, exact, nameOf, wordIn } from "./encoding.js";
-import { hasReason, NotDone, ResultLost, TaskFailed } from "./errors.js";
+import { dateIn, durationOf, encode, exact, nameOf, wordIn } from "./encoding.js";
+import { hasReason, NotDone, TaskFailed } from "./errors.js";
 import { checked, limitArguments, oneOf } from "./options.js";
+import { lost, resultIn } from "./results.js";
 import { settingsIn, updateOf } from "./settings.js";
 import { copyOf, labelOf, listOf } from "./tasks.js";
 import { jitter, now, sleep } from "./timers.js";
@@ -41,7 +42,7 @@ export class Queue {
                 const answer = await client.calls.call("POST", `${this.path}/tasks:wait?payloads=text`, { task_id: id, wait: durationOf("timeout", wait) }, { signal, isPoll: !wait }).finally(() => client.waits -= places);
                 const end = wordIn(answer.end), why = answer.reason && `: ${answer.reason}`;
                 if (end === "done") {
-                    const { result, problem } = this.resultIn(answer);
+                    const { result, problem } = resultIn(answer, this.format, `client.queue("${this.name}"`);
                     if (problem)
                         throw lost(id, problem);
                     return result;
@@ -65,7 +66,7 @@ export class Queue {
         if (!found)
             return undefined;
         const state = wordIn(found.state).replace("acked", "done"), report = found.progress;
-        const ending = state === "done" ? this.resultIn(found) : {};
+        const ending = state === "done" ? resultIn(found, this.format, `client.queue("${this.name}"`) : {};
         const status = {
             state, attempt: found.attempt, reason: ending.problem || found.reason, replacedBy: found.replaced_by ?? "",
             enqueuedAt: dateIn(found.enqueue_time), dueAt: dateIn(found.due_time), endedAt: dateIn(found.end_time),
@@ -118,20 +119,8 @@ export class Queue {
             throw new TypeError(`this receipt is of queue ${task.queue}, not of ${this.name}`);
         return labelOf("a task's id", task.id);
     }
-    resultIn(ending) {
-        if (ending.result_problem)
-            return { problem: ending.result_problem };
-        try {
-            return { result: decode(contentIn(ending.result_text, ending.result), this.format) };
-        }
-        catch {
-            const [wanted, format] = ending.result_text === undefined ? ["UTF-8", "bytes"] : ["JSON", "text"];
-            return { problem: `its result is not ${wanted}; read it with client.queue("${this.name}", {format: "${format}"})` };
-        }
-    }
 }
 limitArguments(Queue.prototype, { enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1 });
-const lost = (id, problem) => new ResultLost(`task ${id} is done, but: ${problem}`);
 async function unlessUnknown(call) {
     try {
         return await call;

@@ -1,6 +1,6 @@
 export function reportWarnings(request, answer, warn) {
     const report = (kind, name, { warning }) => warning && warn(warning.reason, `fila: ${kind} ${name}: ${warning.message} (${warning.reason}, logged only once)`);
-    report(answer.set ? "set" : "schedule", request?.name, answer);
+    report(answer.set ? "set" : "schedule", answer.set?.name ?? request?.name, answer);
     for (const receipt of answer.receipts ?? (answer.results ?? [answer]).map((each) => each.receipt)) {
         if (receipt)
             report("task", receipt.task_id, receipt);
