@@ -44,8 +44,9 @@ declare namespace api {
   };
   type TaskSet = {
     name: string, state: string, pending: Count, done: Count, failed: Count, queue: string, task_id: string,
-    abandon_after?: Duration, parent: string, count_redriven: boolean,
+    abandon_after?: Duration, parent: string, require_success: boolean, from_outbox: boolean,
   };
+  type SetMember = {queue: string, task_id: string, state: string, inner_set: string};
 
   type HeldTask = {queue: string, task_id: string, attempt: number, held_for?: Duration, progress?: Progress};
   type Worker = {
@@ -74,7 +75,7 @@ type Named<T> = Record<string, T>;
 // An event of a field or a form.
 type EventOf<T> = Event & {target: T};
 // What a call throws. `http` is the status, if a node has answered.
-type Problem = Error & {http?: number};
+type Problem = Error & {http?: number, reason?: string};
 // What app.js shows for an address.
 type View<Parameters> = {
   title?: string, name?: string, show(main: HTMLElement, parameters: Parameters, signal: AbortSignal): unknown,

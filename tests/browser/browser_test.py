@@ -19,6 +19,7 @@ import history_views
 import member_views
 import protocol_views
 import retry_views
+import set_views
 import waiting_views
 import work_views
 from harness import PROGRAMS, named, run, wait_until
@@ -298,7 +299,7 @@ TESTS = (the_overview_agrees_with_fila_status, a_group_of_dead_letters_is_redriv
          markup_in_a_task_is_only_text, the_shown_command_changes_only_its_task, a_filter_lists_what_it_cancels,
          a_payload_is_shown_exactly, the_page_works_under_a_path_of_a_proxy, *work_views.TESTS,
          *waiting_views.TESTS, *group_views.TESTS, *failure_views.TESTS, *history_views.TESTS, *retry_views.TESTS,
-         *customer_views.TESTS, texts_have_enough_contrast, a_hundred_thousand_events_are_smooth,
+         *customer_views.TESTS, *set_views.TESTS, texts_have_enough_contrast, a_hundred_thousand_events_are_smooth,
          the_past_keeps_its_leaders, a_token_is_asked_for, a_token_goes_in_plain_text_only_if_the_reader_agrees,
          a_token_stays_in_its_tunnel, *member_views.TESTS, *protocol_views.TESTS,
          an_election_is_seen, the_page_survives_its_node)

@@ -153,15 +153,17 @@ def a_replaced_task_leads_to_its_successor(page, cluster):
 
 
 def a_set_leads_to_its_parent(page, cluster):
-    cluster.fila("set", "open", "year", "--queue", "sums")
-    cluster.fila("set", "open", "may", "--queue", "sums", "--parent", "year", "--count-redriven")
+    cluster.fila("set", "open", "year", "--queue", "sums", "--require-success")
+    cluster.fila("set", "open", "may", "--queue", "sums", "--parent", "year")
     page.open("sets/may")
-    page.wait_for("count again", ".settings")
+    page.wait_for("success of all members", ".settings")
     page.click("Delete")
     page.wait_for("a failed member of year", "dialog")
     confirm(page, "Back")
     page.click("year", ".settings a")
-    page.wait_for("stay failed", ".settings")
+    page.click("may", ".members a")
+    page.wait_for("Parent set", ".settings")
+    page.wait_for("may", "h1")
 
 
 TESTS = (a_group_is_limited_paused_and_reset, a_paused_group_is_found_among_many, a_snooze_is_shown_and_ended,

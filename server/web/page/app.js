@@ -59,7 +59,7 @@ function route() {
   if (first === "failures" && !name) return [allFailures, {query: parameters.query}];
   if (first === "tasks" && name) return [foundTasks, {id: decode(path.slice("tasks/".length))}];
   if (first === "schedules" && !name) return [scheduleTable, {}];
-  if (first === "sets" && !tasks) return name ? [oneSet, {id: name}] : [setTable, {}];
+  if (first === "sets" && !tasks) return name ? [oneSet, {id: name, query: parameters.query}] : [setTable, {}];
   if (first === "workers" && !tasks) return name ? [oneWorker, {id: name}] : [workerTable, {query: parameters.query}];
   if (first !== "queues" || (tasks && tasks !== "tasks")) return [missing, {}];
   return [parameters.id ? task : name ? queue : queueTable, parameters];

@@ -17,8 +17,8 @@ export const groupAddress = (queue, {group, ready, end_time: ended}) =>
 /** @type {(queue: string, group: string, state: keyof api.Failed) => string} */
 export const failedOfGroupAddress = (queue, group, state) =>
     `${queueAddress(queue)}?${new URLSearchParams({group, state})}`;
-/** @type {(name: string) => string} */
-export const setAddress = (name) => `#/sets/${encodeURIComponent(name)}`;
+/** @type {(name: string, members?: string) => string} */
+export const setAddress = (name, members) => `#/sets/${encodeURIComponent(name)}${members ? `?state=${members}` : ""}`;
 /** @type {(queue?: string) => string} */
 export const workersAddress = (queue) => (queue ? `#/workers?${new URLSearchParams({queue})}` : "#/workers");
 
