@@ -54,7 +54,7 @@ class Fields(unittest.TestCase):
     def start(self) -> None:
         self.cluster = self.enterContext(Cluster((1,)))
         self.call = self.cluster.call
-        self.call("sets", {"name": "album", "count_redriven": True})
+        self.call("sets", {"name": "album"})
 
     def restore(self) -> None:
         """Goes on with a new cluster, made from a backup."""

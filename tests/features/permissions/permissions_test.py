@@ -92,6 +92,9 @@ CASES = {
     "GetSet": [Case(ALBUM, "enqueue:mail")],
     "ListSets": [Case({}, "enqueue:mail")],
     "DeleteSet": [Case(ALBUM, "enqueue:mail", True)],
+    "ListSetMembers": [Case(ALBUM, "enqueue:mail")],
+    "CancelSetMembers": [Case(ALBUM, "admin:mail", True)],
+    "RedriveSetMembers": [Case(ALBUM, "admin:mail", True)],
     "ListWorkers": [Case({}, "monitor:*"), Case(MAIL, "monitor:mail")],
     "Publish": [Case({"channel": "mail", "messages": [{}]}, "broadcast:mail")],
     "Listen": [Case({"channel": "mail"}, "listen:mail")],
@@ -270,7 +273,7 @@ class Permissions(unittest.TestCase):
 
     def test_only_callers_with_some_queue_learn_that_a_name_is_free(self):
         for name in ("PauseSchedule", "ResumeSchedule", "RunSchedule", "DeleteSchedule", "GetSet", "CloseSet",
-                     "DeleteSet"):
+                     "DeleteSet", "ListSetMembers", "CancelSetMembers", "RedriveSetMembers"):
             some = CASES[name][0].needs.replace("mail", "other")
             for call in (self.over_grpc, self.over_http):
                 self.assertEqual(call(name, {"name": "absent"}, some), Code.NOT_FOUND, name)
@@ -294,6 +297,22 @@ class Permissions(unittest.TestCase):
     def call(self, path, caller, body=None):
         status, answer = self.send("GET" if body is None else "POST", f"/v1/{path}", body, caller)
         return status, json.loads(answer)
+
+    def test_a_member_in_a_forbidden_queue_fails_the_calls_for_members(self) -> None:
+        self.call("sets", ROOT, {"name": "across", "queue": "mail", "task": {}})
+        for task_id in "dead", "pending":
+            self.call("queues/beyond/tasks", ROOT, {"task_id": task_id, "set": "across"})
+        [task] = self.call("queues/beyond/tasks:dequeue", ROOT, {})[1]["tasks"]
+        lease = {"task_id": "dead", "lease_token": task["lease_token"]}
+        self.call("queues/beyond/tasks:nack", ROOT, {"leases": [lease], "reject": True})
+        for name in "ListSetMembers", "CancelSetMembers", "RedriveSetMembers":
+            for call in self.over_grpc, self.over_http:
+                self.assertEqual(call(name, {"name": "across"}, CASES[name][0].needs), Code.PERMISSION_DENIED, name)
+        members = self.call("sets/across/members", "enqueue:*")[1]["members"]
+        self.assertEqual([one["state"] for one in members], ["SET_MEMBER_STATE_DEAD", "SET_MEMBER_STATE_PENDING"])
+        self.assertEqual(self.call("sets/across/members:cancel", "admin:*", {})[1]["cancelled"], "1")
+        self.assertEqual(self.call("sets/across/members:redrive", "admin:*", {})[1]["redriven"], "1")
+        self.assertEqual(self.over_grpc("DeleteSet", {"name": "across"}, ROOT), Code.OK)
 
     def test_page_tokens_name_only_what_the_caller_may_see(self):
         for kind, caller in (("sets", "enqueue:mail"), ("schedules", "admin:mail")):

@@ -70,21 +70,16 @@ class Sets(SetCase):
         for parent in ("year", "no-such-set"):
             self.assert_refused("SET_NOT_OPEN", "sets", {"name": "july", "task": {"set": parent}})
 
-    def test_a_redriven_member_counts_again_only_if_its_set_asks(self) -> None:
+    def test_a_redriven_member_counts_again(self) -> None:
         c = self.cluster
-        self.open("forgiving", "--count-redriven")
-        self.open("unforgiving")
-        self.assertRegex(c.fila("set", "show", "forgiving"), r"\nredriven +members count again\n")
-        for name in ("forgiving", "unforgiving"):
-            c.add("flaky", name, set=name)
+        self.open("forgiving")
+        c.add("flaky", "one", set="forgiving")
         for queue, options in ("flaky", []), ("second-chance", ["--to", "second-chance"]):
             c.settle("nack", *c.lease("flaky"), reject=True)
             self.assertEqual(c.counts("forgiving"), ("OPEN", 0, 0, 1), queue)
             c.fila("dlq", "redrive", "--queue", "flaky", *options)
             self.assertEqual(c.counts("forgiving"), ("OPEN", 1, 0, 0), queue)
-        for name in ("forgiving", "unforgiving"):
-            c.fila("set", "close", name)
-        self.assert_follow_up("unforgiving", done=0, failed=1)
+        c.fila("set", "close", "forgiving")
         c.settle("ack", *c.lease("second-chance"))
         self.assert_follow_up("forgiving", done=1, failed=0)
 
@@ -107,8 +102,6 @@ class Sets(SetCase):
             c.add(queue, "one", set="mixed", ttl="1s")
         c.settle("ack", *c.lease("done"))
         c.settle("nack", *c.lease("dead"), reject=True)
-        c.fila("dlq", "redrive", "dead")
-        c.settle("ack", *c.lease("dead"))
         c.fila("task", "cancel", "--queue", "cancelled", "--task-id", "one")
         c.fila("queue", "purge", "purged")
         c.fila("queue", "delete", "deleted", "--force")

@@ -75,7 +75,7 @@ class Case(unittest.TestCase):
 
     @classmethod
     def opens_a_set(cls):
-        done = cls.cluster.run("set", "open", "probe", "--count-redriven")
+        done = cls.cluster.run("set", "open", "probe", "--require-success")
         assert done.returncode == 0 or "need version" in done.stderr, done.stderr
         return done.returncode == 0
 

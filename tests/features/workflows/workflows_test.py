@@ -18,6 +18,7 @@ from limits import Limits  # noqa: F401
 from listings import Groups, Previews, Schedules  # noqa: F401
 from outage import BrokenQueues, DownSince, Outage  # noqa: F401
 from safe_defaults import SafeDefaults  # noqa: F401
+from set_members import SetMembers  # noqa: F401
 from sets import Sets, SetsAndFaults  # noqa: F401
 from settings_files import SettingsFiles  # noqa: F401
 from spellings import Spellings  # noqa: F401
