@@ -24,8 +24,9 @@ fila_layer(NAME fila_cli
     settings/staying.cc
     work/left_behind.cc work/output_guard.cc work/parallel_printer.cc work/task_json.cc work/task_printer.cc
     work/work.cc
-    outbox/batch_sender.cc outbox/database.cc outbox/group_holds.cc outbox/outbox.cc outbox/outbox_table.cc outbox/relay.cc
-    outbox/row_sender.cc outbox/row_task.cc
+    outbox/batch_sender.cc outbox/database.cc outbox/fate_sql.cc outbox/group_holds.cc outbox/outbox.cc
+    outbox/outbox_table.cc outbox/relay.cc outbox/row_fates.cc outbox/row_options.cc outbox/row_sender.cc
+    outbox/row_task.cc outbox/set_sender.cc outbox/sql_times.cc outbox/status.cc outbox/table_shape.cc
   LINK fila_client fila_journal fila_requests fila_rest_json fila_store tomlplusplus::tomlplusplus
        CLI11::CLI11 nlohmann_json::nlohmann_json absl::str_format
        OpenSSL::SSL ${CMAKE_DL_LIBS})

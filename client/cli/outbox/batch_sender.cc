@@ -3,12 +3,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/cli/outbox/database.h"
 #include "client/cpp/cluster/calls.h"
 #include "client/cpp/cluster/unary_call.h"
 #include "google/rpc/error_details.pb.h"
 
 namespace fila::cli {
 namespace {
+
+constexpr size_t kCallsAtOnceMax = 200;
+constexpr absl::Duration kQuestionTimeMax = absl::Seconds(1);
 
 // Changes a refusal for lack of room. It loses the advice to retry, since the relay does that itself, between other
 // work. And a task that is larger than its queue can be becomes invalid, or it would block the queue for good.
@@ -34,14 +38,43 @@ void StartBatchOnce(client::Stubs& node, grpc::ClientContext* context, const v1:
   });
 }
 
+// All calls end within the plan's timeout. Those that don't get their turn by then fail with UNAVAILABLE.
 template <typename Response, typename Request>
-absl::StatusOr<Response> CallAndWait(client::Core& core, client::Effect effect,
+std::vector<absl::StatusOr<Response>> CallAllAndWait(client::Core& core, client::CallPlan plan,
+                                                     typename client::UnaryCall<Request, Response>::Start start,
+                                                     std::vector<Request> requests) {
+  const absl::Time end = SinceBoot() + plan.timeout;
+  std::vector<client::Handover<absl::StatusOr<Response>>> calls(requests.size());
+  std::vector<absl::StatusOr<Response>> answers;
+  for (size_t started = 0; answers.size() < requests.size();) {
+    if (started == requests.size() || started - answers.size() == kCallsAtOnceMax) {
+      answers.push_back(calls[answers.size()].Wait());
+      plan.timeout = end - SinceBoot();
+      continue;
+    }
+    auto& call = calls[started];
+    if (plan.timeout <= absl::ZeroDuration()) {
+      call.Set(absl::UnavailableError("earlier calls took too long"));
+    } else {
+      client::UnaryCall<Request, Response>::Run(
+          core, plan, start, std::move(requests[started]),
+          [&call](absl::StatusOr<Response> response, client::CallNotes) { call.Set(std::move(response)); });
+    }
+    ++started;
+  }
+  return answers;
+}
+
+template <typename Response, typename Request>
+absl::StatusOr<Response> CallAndWait(client::Core& core, const client::CallPlan& plan,
                                      typename client::UnaryCall<Request, Response>::Start start, Request request) {
-  client::Handover<absl::StatusOr<Response>> answer;
-  client::UnaryCall<Request, Response>::Run(
-      core, {.timeout = core.options.timeout, .effect = effect}, start, std::move(request),
-      [&answer](absl::StatusOr<Response> response, client::CallNotes) { answer.Set(std::move(response)); });
-  return answer.Wait();
+  std::vector<Request> requests;
+  requests.push_back(std::move(request));
+  return std::move(CallAllAndWait<Response>(core, plan, start, std::move(requests)).front());
+}
+
+client::CallPlan PlanOfRelay(const client::Core& core, client::Effect effect) {
+  return {.timeout = core.options.timeout, .effect = effect};
 }
 
 }  // namespace
@@ -64,8 +97,8 @@ absl::StatusOr<std::vector<absl::Status>> BatchSender::Send(v1::EnqueueBatchRequ
     request.set_queue(tasks[0].queue());
     for (v1::NewTask& task : tasks) task.clear_queue();
   }
-  auto response =
-      CallAndWait<v1::EnqueueBatchResponse>(*core_, client::Effect::kWrite, StartBatchOnce, std::move(request));
+  auto response = CallAndWait<v1::EnqueueBatchResponse>(*core_, PlanOfRelay(*core_, client::Effect::kWrite),
+                                                        StartBatchOnce, std::move(request));
   if (!response.ok()) return response.status();
   if (response->results_size() != count) return absl::UnavailableError("the node did not send a result for each task");
   std::vector<absl::Status> results;
@@ -76,12 +109,37 @@ absl::StatusOr<std::vector<absl::Status>> BatchSender::Send(v1::EnqueueBatchRequ
   return results;
 }
 
+std::vector<absl::StatusOr<v1::OpenSetResponse>> BatchSender::OpenSets(std::vector<v1::OpenSetRequest> requests) {
+  return CallAllAndWait<v1::OpenSetResponse>(*core_, PlanOfRelay(*core_, client::Effect::kWrite), client::StartOpenSet,
+                                             std::move(requests));
+}
+
+std::vector<absl::StatusOr<v1::CloseSetResponse>> BatchSender::CloseSets(std::vector<v1::CloseSetRequest> requests) {
+  return CallAllAndWait<v1::CloseSetResponse>(*core_, PlanOfRelay(*core_, client::Effect::kWrite),
+                                              client::StartCloseSet, std::move(requests));
+}
+
+std::vector<absl::StatusOr<v1::GetSetResponse>> BatchSender::GetSets(std::vector<v1::GetSetRequest> requests) {
+  return CallAllAndWait<v1::GetSetResponse>(*core_, PlanOfRelay(*core_, client::Effect::kRead), client::StartGetSet,
+                                            std::move(requests));
+}
+
+absl::StatusOr<bool> BatchSender::HasOrderedGroups(const std::string& queue) {
+  v1::GetQueueStatsRequest request;
+  request.set_queue(queue);
+  const auto stats =
+      CallAndWait<v1::GetQueueStatsResponse>(*core_, {.timeout = kQuestionTimeMax, .effect = client::Effect::kRead},
+                                             client::StartGetQueueStats, std::move(request));
+  if (!stats.ok()) return stats.status();
+  return stats->settings().ordered_groups();
+}
+
 absl::Status BatchSender::Probe(const std::string& queue) {
   v1::WaitTaskRequest request;
   request.set_queue(queue);
   request.set_task_id("fila outbox probe");
-  const auto answer =
-      CallAndWait<v1::WaitTaskResponse>(*core_, client::Effect::kRead, client::StartWaitTask, std::move(request));
+  const auto answer = CallAndWait<v1::WaitTaskResponse>(*core_, PlanOfRelay(*core_, client::Effect::kRead),
+                                                        client::StartWaitTask, std::move(request));
   return IsClusterOutage(answer.status()) ? answer.status() : absl::OkStatus();
 }
 

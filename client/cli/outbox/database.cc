@@ -40,9 +40,14 @@ bool IsWellFormed(const std::string& target) {
 std::string WhyFailed(const PGresult* result) {
   const char* const state = FILA_PQ(PQresultErrorField)(result, PG_DIAG_SQLSTATE);
   if (state == nullptr) return FILA_PQ(PQresultErrorMessage)(result);
-  const bool no_table = std::string_view(state) == "42P01";
-  return absl::StrCat(FILA_PQ(PQresultErrorField)(result, PG_DIAG_MESSAGE_PRIMARY),
-                      no_table ? " in the search_path; fila outbox schema prints the SQL that creates it" : "");
+  return FILA_PQ(PQresultErrorField)(result, PG_DIAG_MESSAGE_PRIMARY);
+}
+
+// The classes "data exception", "program limit exceeded", and "internal error", as for a damaged or huge value.
+bool IsAboutValue(const PGresult* result) {
+  const char* const state = FILA_PQ(PQresultErrorField)(result, PG_DIAG_SQLSTATE);
+  const std::string_view code = state == nullptr ? "" : state;
+  return code.starts_with("22") || code.starts_with("54") || code.starts_with("XX");
 }
 
 }  // namespace
@@ -54,6 +59,7 @@ int SqlRows::size() const { return FILA_PQ(PQntuples)(result.get()); }
 bool SqlRows::IsNull(int row, int column) const { return FILA_PQ(PQgetisnull)(result.get(), row, column) != 0; }
 std::string SqlRows::Text(int row, int column) const { return FILA_PQ(PQgetvalue)(result.get(), row, column); }
 double SqlRows::Number(int row, int column) const { return std::strtod(Text(row, column).c_str(), nullptr); }
+int64_t SqlRows::Id(int row, int column) const { return std::strtoll(Text(row, column).c_str(), nullptr, 10); }
 
 absl::Time SinceBoot() {
   timespec now{};
@@ -61,8 +67,8 @@ absl::Time SinceBoot() {
   return absl::TimeFromTimespec(now);
 }
 
-Database::Database(std::string target, absl::Duration timeout, const absl::Notification& stop)
-    : target_(std::move(target)), timeout_(timeout), stop_(stop) {
+Database::Database(std::string target, Use use, absl::Duration timeout, const absl::Notification& stop)
+    : target_(std::move(target)), use_(use), timeout_(timeout), stop_(stop) {
   // libpq would take such a URL for a name, and quote it in its error.
   const std::string name = EnvironmentVariable("PGDATABASE");
   if (target_.empty() && absl::StrContains(name, "://")) target_ = name;
@@ -80,10 +86,21 @@ absl::Status Database::Check() const {
 }
 
 absl::Status Database::Connect() {
+  if (!EnvironmentVariable("PGTARGETSESSIONATTRS").empty()) return ConnectTo("");
+  absl::Status status = ConnectTo("read-write");
+  return status.ok() || use_ == Use::kRelay ? status : ConnectTo("any");
+}
+
+absl::Status Database::ConnectTo(const char* kind_of_server) {
   // The target overrides what comes before it. Without a limit, libpq waits minutes for a host that is gone.
-  const char* const keys[] = {"fallback_application_name", "connect_timeout", "dbname", "client_encoding", nullptr};
-  const char* const values[] = {"fila outbox", EnvironmentVariable("PGCONNECT_TIMEOUT").empty() ? "5" : "",
-                                target_.c_str(), "UTF8", nullptr};
+  const char* const keys[] = {
+      "fallback_application_name", "connect_timeout", "target_session_attrs", "dbname", "client_encoding", nullptr};
+  const char* const values[] = {use_ == Use::kRelay ? "fila outbox" : "fila outbox status",
+                                EnvironmentVariable("PGCONNECT_TIMEOUT").empty() ? "5" : "",
+                                kind_of_server,
+                                target_.c_str(),
+                                "UTF8",
+                                nullptr};
   connection_.reset(FILA_PQ(PQconnectdbParams)(keys, values, /*expand_dbname=*/1));
   PGconn* const connection = connection_.get();
   if (FILA_PQ(PQstatus)(connection) != CONNECTION_OK) return Close(FILA_PQ(PQerrorMessage)(connection));
@@ -93,20 +110,26 @@ absl::Status Database::Connect() {
   FILA_PQ(PQsetnonblocking)(connection, 1);
   // Such a database stores any bytes. One row that is not UTF-8 would make every read fail.
   const char* const encoding = FILA_PQ(PQparameterStatus)(connection, "server_encoding");
+  stores_any_text_ = encoding == nullptr || std::string_view(encoding) == "UTF8";
   if (encoding == nullptr || std::string_view(encoding) != "SQL_ASCII") return absl::OkStatus();
   return Run("SET client_encoding = 'SQL_ASCII'").status();
 }
 
 absl::StatusOr<SqlRows> Database::Run(const std::string& script) {
   PGconn* const connection = connection_.get();
-  if (FILA_PQ(PQsendQuery)(connection, script.c_str()) == 0) return Close(FILA_PQ(PQerrorMessage)(connection));
+  if (FILA_PQ(PQsendQuery)(connection, (comment_ + script).c_str()) == 0) {
+    return Close(FILA_PQ(PQerrorMessage)(connection));
+  }
   SqlRows last;
   for (absl::Time deadline = SinceBoot() + timeout_;;) {
     if (absl::Status arrived = AwaitResult(deadline); !arrived.ok()) return arrived;
     SqlRows next{{FILA_PQ(PQgetResult)(connection), {}}};
     if (next.result == nullptr) return last;
     const ExecStatusType status = FILA_PQ(PQresultStatus)(next.result.get());
-    if (status == PGRES_FATAL_ERROR) return Close(WhyFailed(next.result.get()));
+    if (status == PGRES_FATAL_ERROR) {
+      const absl::Status closed = Close(WhyFailed(next.result.get()));
+      return IsAboutValue(next.result.get()) ? absl::DataLossError(closed.message()) : closed;
+    }
     if (status == PGRES_TUPLES_OK) last = std::move(next);
   }
 }
@@ -131,6 +154,13 @@ absl::Status Database::Close(std::string_view why) {
   absl::RemoveExtraAsciiWhitespace(&line);
   connection_.reset();
   return absl::UnavailableError(line);
+}
+
+std::string Database::Storable(std::string text) const {
+  if (!stores_any_text_)
+    std::ranges::replace_if(
+        text, [](char c) { return !absl::ascii_isascii(static_cast<unsigned char>(c)); }, '?');
+  return text;
 }
 
 std::string Database::Literal(std::string_view text) const {

@@ -5,9 +5,11 @@
 #ifndef FILA_CLIENT_CLI_OUTBOX_DATABASE_H_
 #define FILA_CLIENT_CLI_OUTBOX_DATABASE_H_
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "absl/synchronization/notification.h"
@@ -29,6 +31,7 @@ struct SqlRows {
   bool IsNull(int row, int column) const;
   std::string Text(int row, int column) const;
   double Number(int row, int column) const;
+  int64_t Id(int row, int column) const;
 
   std::unique_ptr<pg_result, LibpqDeleter> result;
 };
@@ -36,28 +39,43 @@ struct SqlRows {
 // Like a steady clock, but it also counts the time for which the machine was suspended.
 absl::Time SinceBoot();
 
+// Whether a script has failed because of a stored value, such as text that has no form in UTF-8.
+inline bool IsBadValue(const absl::Status& status) { return absl::IsDataLoss(status); }
+
 class Database {
  public:
+  // Among several hosts, both look for the one that can write. Only the status makes do with another.
+  enum class Use { kRelay, kStatus };
+
   // `target` is a URL, key=value pairs or a database's name; libpq's environment supplies what it lacks. Once `stop` is
   // notified, a script gets only a few more seconds.
-  Database(std::string target, absl::Duration timeout, const absl::Notification& stop);
+  Database(std::string target, Use use, absl::Duration timeout, const absl::Notification& stop);
 
   // Call this first. Fails if libpq is missing or `target` is malformed, and never quotes that: it can have a password.
   absl::Status Check() const;
   absl::Status Connect();
+  // Returns an error with this reason.
+  absl::Status Close(std::string_view why);
+  // Starts each script with this comment, which other sessions can see.
+  void Sign(std::string comment) { comment_ = std::move(comment); }
   bool connected() const { return connection_ != nullptr; }
 
   // Returns the rows of the last statement that has any. An error closes the connection, which ends its transaction.
   absl::StatusOr<SqlRows> Run(const std::string& script);
   // Quotes text for a script. Needs a connection.
   std::string Literal(std::string_view text) const;
+  // Replaces the characters that the database's encoding may lack.
+  std::string Storable(std::string text) const;
   absl::Duration timeout() const { return timeout_; }
 
  private:
+  absl::Status ConnectTo(const char* kind_of_server);
   absl::Status AwaitResult(absl::Time& deadline);
-  absl::Status Close(std::string_view why);
 
   std::string target_;
+  const Use use_;
+  std::string comment_;
+  bool stores_any_text_ = true;
   const absl::Duration timeout_;
   const absl::Notification& stop_;
   std::unique_ptr<pg_conn, LibpqDeleter> connection_;

@@ -7,6 +7,7 @@
 #define FILA_CLIENT_CLI_OUTBOX_GROUP_HOLDS_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
@@ -34,7 +35,7 @@ class GroupHolds {
 
  private:
   struct Group {
-    std::string first_id;
+    int64_t first_id = 0;
     absl::Time until;
     absl::Duration pause;
     size_t rows = 1;  // to read at its next turn

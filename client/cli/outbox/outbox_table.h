@@ -7,17 +7,23 @@
 #define FILA_CLIENT_CLI_OUTBOX_OUTBOX_TABLE_H_
 
 #include <cstddef>
+#include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "client/cli/outbox/database.h"
+#include "client/cli/outbox/fate_sql.h"
+#include "client/cli/outbox/problem_log.h"
+#include "client/cli/outbox/table_shape.h"
 
 namespace fila::cli {
 
-extern const char kOutboxSchema[];
 // The start of `waits_for`, if the row holds up only its group.
 inline constexpr char kOnlyGroupWaits[] = "only full groups wait: ";
 
@@ -26,12 +32,6 @@ inline constexpr size_t kRowPayloadBytesMax = size_t{8} << 20;    // no node acc
 inline constexpr size_t kRowOptionsBytesMax = size_t{128} << 10;  // valid options are shorter
 // After KeepLock, the lock lasts for a call that takes this long.
 inline constexpr absl::Duration kLockedCallMax = absl::Seconds(5);
-
-// After a failover of the database, a new row can get the id of a lost one. So the time is a part of the key.
-struct RowKey {
-  std::string id;
-  std::string created;  // as the database prints it
-};
 
 struct OutboxRow {
   RowKey key;
@@ -46,14 +46,6 @@ struct OutboxRow {
   bool is_locked = false;  // by another transaction, which may change or delete it
 };
 
-// What a relay has yet to write down about a row.
-struct RowFate {
-  enum class Kind { kRelayed, kRefused, kWaits };
-  RowKey key;
-  Kind kind = Kind::kRelayed;
-  std::string why = {};
-};
-
 class OutboxTable {
  public:
   struct Queues {
@@ -65,7 +57,7 @@ class OutboxTable {
   // are read like any other.
   struct HeldGroup {
     std::string name;
-    std::string first_id;
+    int64_t first_id = 0;
     size_t rows = 0;
   };
   struct Share {
@@ -78,12 +70,36 @@ class OutboxTable {
     bool more = false;  // a limit of the round was reached
     absl::Duration took;
   };
+  // A row that matters to the later rows of its set. A kRefusedClose was refused because of its open.
+  struct SetMark {
+    enum class Kind { kOpen, kWaitingOpen, kRefusedOpen, kRefusedClose, kClose };
+    int64_t id = 0;
+    std::string set;
+    Kind kind = Kind::kOpen;
+  };
+  struct Close {
+    int64_t id = 0;
+    int64_t refused_after = 0;  // earlier refused rows belong to another set with that name
+  };
+  // A row that holds a close: a refused one if there is any, or else the last.
+  struct Holder {
+    int64_t id = 0;
+    bool refused = false;
+  };
+  struct Unreadable {
+    std::vector<std::pair<RowKey, std::string>> rows;  // with the reason
+    bool more = false;                                 // the search has not reached the table's end
+  };
   enum class Then { kRest, kLock };
 
-  explicit OutboxTable(Database& database) : database_(database) {}
+  OutboxTable(const Common& common, Database& database, std::string schema)
+      : database_(database), schema_(std::move(schema)), resisting_log_(common) {}
 
-  // Settles, and fails if this user could not do so later. Rows would then be sent again and again.
+  // Checks the table and settles. Fails if this user could not do so later: rows would be sent again and again.
   absl::Status Open(const std::vector<RowFate>& fates);
+  // Call it each time all queues have had their turn. Now and then, it checks the table and the server again, and
+  // gives the rows that wait for Fila or that resisted another chance.
+  absl::Status EndTurns();
   // The queues that have waiting rows. Needs no lock.
   absl::StatusOr<Queues> FindQueues(const std::optional<std::string>& after);
   // False if another relay has the lock.
@@ -91,21 +107,57 @@ class OutboxTable {
   // The first rows of one queue after the other, up to a round's limits on rows and bytes. It locks those that it
   // can, so that Settle waits for nobody.
   absl::StatusOr<Rows> Read(const std::vector<Share>& shares);
+  // The same for the waiting rows with these ids, in their order.
+  absl::StatusOr<Rows> ReadThese(const std::vector<int64_t>& ids);
+  // Those of these sets, up to the row `last`, in their order.
+  absl::StatusOr<std::vector<SetMark>> FindSetMarks(const std::set<std::string>& sets, int64_t last);
+  // Both maps are by the set's name.
+  absl::StatusOr<std::map<std::string, Holder>> FindHolders(const std::map<std::string, Close>& closes);
+  // After IsBadValue: goes on with the search for the rows that make reads fail, and locks them. Needs the lock.
+  absl::StatusOr<Unreadable> FindUnreadable();
+  // Makes the next reads pass the rows that wait for their set. That costs time, so it ends when there are none.
+  void ExpectWaitingSets();
+  // The next turn also reads the opens and closes that Fila has told to wait.
+  void RetrySetsSoon() { retry_has_worked_ = true; }
   // Fails if the lock is lost, as after a long pause of this process. Another relay may then have sent the rows.
   absl::Status KeepLock();
   // Commits the fates, which releases the lock. kLock asks for it again in the same message.
   absl::Status Settle(const std::vector<RowFate>& fates, Then then);
   absl::Status Unlock();  // if it is locked
 
+  const std::string& name() const { return shape_.name; }
+  // Relayed rows that could be neither deleted nor marked.
+  size_t relayed_but_unmarked() const;
   // The database's clock, as read by Lock. It is behind by at most clock_lag().
   absl::Time Now() const { return SinceBoot() + clock_offset_; }
   absl::Duration clock_lag() const { return clock_lag_; }
 
  private:
   std::string Begin() const;
+  std::string LockSql() const;
+  absl::Status Inspect();
+  // A subquery for the rows that have no error and don't resist.
+  std::string WaitingRows() const;
+  // The same without those that wait for their set.
+  std::string ReadyRows() const;
   std::string HeldGroupsOf(const Share& share);
+  absl::StatusOr<Rows> ReadChosen(const std::string& shares, const std::string& chosen);
+  absl::Time CreatedAt(double seconds) const;
+  absl::Status WriteCarefully(const std::vector<RowFate>& fates);
 
   Database& database_;
+  const std::string schema_;
+  TableShape shape_;
+  absl::Time next_inspection_;
+  // Rows that could not be marked. Reads pass them, so that they hold up nothing and are not sent again.
+  std::map<int64_t, RowFate> resisting_;
+  absl::Time next_resisting_retry_;
+  ProblemLog resisting_log_;
+  std::optional<int64_t> searched_to_;  // by FindUnreadable
+  absl::Time sets_wait_until_ = absl::InfinitePast();
+  absl::Time next_set_retry_ = absl::InfinitePast();
+  bool retries_sets_ = true;  // in this turn
+  bool retry_has_worked_ = false;
   bool locked_ = false;
   absl::Time lock_confirmed_;
   absl::Duration clock_offset_;

@@ -23,22 +23,30 @@ constexpr absl::Duration kRestMax = absl::Seconds(5);
 
 class Relay {
  public:
-  Relay(const Common& common, Database& database, absl::Duration poll_interval, const absl::Notification& stop)
-      : common_(common), database_(database), poll_interval_(poll_interval), stop_(stop) {}
+  Relay(const Common& common, Database& database, const std::string& schema, absl::Duration poll_interval,
+        const absl::Notification& stop)
+      : common_(common),
+        database_(database),
+        poll_interval_(poll_interval),
+        stop_(stop),
+        table_(common, database, schema) {}
 
   absl::Status Run() {
     for (absl::Duration pause; !stop_.WaitForNotificationWithTimeout(pause);) {
-      const absl::StatusOr<absl::Duration> rest = Round();
+      absl::StatusOr<absl::Duration> rest = Round();
+      if (IsBadValue(rest.status())) rest = RefuseUnreadable(rest.status());
       pause = rest.value_or(kOutagePause);
+      if (rest.ok()) continue;
       const std::string problem(rest.status().message());
-      if (!rest.ok()) database_problems_.Report(problem, "waiting for the database: " + problem);
-      if (rest.ok()) database_problems_.Recover("the database works again");
+      database_problems_.Report(problem, "waiting for the database: " + problem);
+      turns_failed_ = true;
     }
     const auto relayed = [](const RowFate& fate) { return fate.kind == RowFate::Kind::kRelayed; };
-    const auto left = std::ranges::count_if(fates_, relayed);
-    if (left == 0 || Connect().ok()) return absl::OkStatus();
-    return absl::UnavailableError(absl::StrCat("could not delete ",
-                                               NumberOf(static_cast<uint64_t>(left), "relayed row"), "; start a relay ",
+    auto left = static_cast<size_t>(std::ranges::count_if(fates_.unwritten(), relayed));
+    if (left > 0 && Connect().ok()) left = 0;
+    left += table_.relayed_but_unmarked();
+    if (left == 0) return absl::OkStatus();
+    return absl::UnavailableError(absl::StrCat("could not delete ", NumberOf(left, "relayed row"), "; start a relay ",
                                                "within the dedup window, or tasks can run twice"));
   }
 
@@ -47,11 +55,33 @@ class Relay {
   absl::Status Connect() {
     if (database_.connected()) return absl::OkStatus();
     absl::Status status = database_.Connect();
-    if (status.ok()) status = table_.Open(fates_);
+    if (status.ok()) status = table_.Open(fates_.unwritten());
     if (!status.ok()) return status;
-    fates_.clear();
-    if (!std::exchange(began_, true)) common_.log("relaying the rows of fila_outbox");
+    fates_.Written();
+    if (!std::exchange(began_, true)) common_.log("relaying the rows of " + table_.name());
     return status;
+  }
+
+  // A read has failed with `failure`. Returns that, unless it finds a row to blame.
+  absl::StatusOr<absl::Duration> RefuseUnreadable(const absl::Status& failure) {
+    turns_failed_ = true;
+    if (absl::Status connected = Connect(); !connected.ok()) return connected;
+    const absl::StatusOr<bool> locked = table_.Lock();
+    if (!locked.ok()) return locked.status();
+    if (!*locked) return kOutagePause;
+    const absl::StatusOr<OutboxTable::Unreadable> found = table_.FindUnreadable();
+    if (!found.ok()) return found.status();
+    for (const auto& [key, why] : found->rows) {
+      OutboxRow row;
+      row.key = key;
+      fates_.End(row, absl::InvalidArgumentError(why));
+    }
+    if (absl::Status settled = table_.Settle(fates_.unwritten(), OutboxTable::Then::kRest); !settled.ok())
+      return settled;
+    fates_.Written();
+    if (found->rows.empty() && !found->more) return failure;
+    more_waits_ = true;
+    return absl::ZeroDuration();
   }
 
   // Returns how long to rest, or an error of the database.
@@ -84,28 +114,33 @@ class Relay {
   // Every queue has had its turn.
   absl::StatusOr<absl::Duration> EndTurns() {
     after_.reset();
+    if (absl::Status checked = table_.EndTurns(); !checked.ok()) return checked;
+    // After a failed read, the next queues go on. So only a whole series of turns shows that reads work.
+    if (!std::exchange(turns_failed_, false)) database_problems_.Recover("the database works again");
+    const absl::Duration passing = std::exchange(passing_cost_, absl::ZeroDuration());
     holds_.ForgetOld(SinceBoot());
     group_holds_.ForgetOld(SinceBoot());
     const absl::Duration cost = std::min(search_cost_, last_search_cost_);  // one slow search can be chance
     last_search_cost_ = std::exchange(search_cost_, absl::ZeroDuration());
     if (std::exchange(more_waits_, false)) return absl::ZeroDuration();
     if (absl::Status unlocked = table_.Unlock(); !unlocked.ok()) return unlocked;
-    return std::max(poll_interval_, std::min(kRestFactor * (cost - kUsualSearchMax), kRestMax));
+    return std::max(poll_interval_, std::min(std::max(kRestFactor * (cost - kUsualSearchMax), passing), kRestMax));
   }
 
   absl::Status Move(const std::vector<OutboxTable::Share>& shares) {
     absl::StatusOr<OutboxTable::Rows> read = table_.Read(shares);
     if (!read.ok()) return read.status();
+    if (read->rows.empty()) passing_cost_ += read->took;
     group_holds_.NoteRead(shares, *read, SinceBoot());
     if (read->more) YieldAfter(read->rows.back().queue);
     const absl::StatusOr<RowSender::Progress> sent = sender_.Send(std::move(read->rows));
     if (!sent.ok()) return sent.status();
     if (sent->cut_short_after.has_value()) YieldAfter(*sent->cut_short_after);
-    if (sent->eased_hold) more_waits_ = true;
-    // A backlog stays with one relay, because another would not know how late its delayed tasks are (DueOrder).
+    if (sent->freed_rows) more_waits_ = true;
+    // A backlog stays with one relay, because another would not know how late its delayed tasks are (DueShifts).
     const auto then = more_waits_ && !sender_.cut_off() ? OutboxTable::Then::kLock : OutboxTable::Then::kRest;
-    absl::Status status = table_.Settle(fates_, then);
-    if (status.ok()) fates_.clear();
+    absl::Status status = table_.Settle(fates_.unwritten(), then);
+    if (status.ok()) fates_.Written();
     return status;
   }
 
@@ -118,10 +153,10 @@ class Relay {
   Database& database_;
   const absl::Duration poll_interval_;
   const absl::Notification& stop_;
-  OutboxTable table_{database_};
+  OutboxTable table_;
   QueueHolds holds_;
   GroupHolds group_holds_;
-  std::vector<RowFate> fates_;  // that are not in the table yet
+  RowFates fates_{common_};
   RowSender sender_{common_, table_, holds_, group_holds_, fates_, stop_};
   ProblemLog database_problems_{common_};
   bool began_ = false;
@@ -129,15 +164,17 @@ class Relay {
   // The queues take turns, in the order of their names.
   std::optional<std::string> after_;
   bool more_waits_ = false;
+  bool turns_failed_ = false;
+  absl::Duration passing_cost_;  // of the reads that found only rows that wait for their set or group
   absl::Duration search_cost_;
   absl::Duration last_search_cost_;
 };
 
 }  // namespace
 
-absl::Status RelayOutbox(const Common& common, Database& database, absl::Duration poll_interval,
-                         const absl::Notification& stop) {
-  return Relay(common, database, poll_interval, stop).Run();
+absl::Status RelayOutbox(const Common& common, Database& database, const std::string& schema,
+                         absl::Duration poll_interval, const absl::Notification& stop) {
+  return Relay(common, database, schema, poll_interval, stop).Run();
 }
 
 }  // namespace fila::cli

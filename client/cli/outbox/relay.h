@@ -6,6 +6,8 @@
 #ifndef FILA_CLIENT_CLI_OUTBOX_RELAY_H_
 #define FILA_CLIENT_CLI_OUTBOX_RELAY_H_
 
+#include <string>
+
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "client/cli/base/command.h"
@@ -15,8 +17,8 @@ namespace fila::cli {
 
 // Runs until `stop` is notified, through all failures, which it reports to common.log. Fails if it then leaves rows in
 // the table whose tasks it has added.
-absl::Status RelayOutbox(const Common& common, Database& database, absl::Duration poll_interval,
-                         const absl::Notification& stop);
+absl::Status RelayOutbox(const Common& common, Database& database, const std::string& schema,
+                         absl::Duration poll_interval, const absl::Notification& stop);
 
 }  // namespace fila::cli
 

@@ -2,15 +2,14 @@
 
 #include <algorithm>
 #include <iterator>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/arguments.h"
-#include "client/cli/base/output.h"
 #include "client/cli/outbox/row_task.h"
 #include "client/cpp/base/failure.h"
 #include "common/proto/proto_time.h"
-#include "common/text/cut_text.h"
 
 namespace fila::cli {
 namespace {
@@ -19,20 +18,6 @@ namespace {
 constexpr int kRoundCallsMax = 32;
 // It also ends at the first bad row after this time. A full queue is found only once, but bad rows can go on and on.
 constexpr absl::Duration kRoundSearchTime = absl::Milliseconds(200);
-constexpr absl::Duration kUngroupedShiftMax = absl::Seconds(1);  // see DueOrder
-
-// For the table. A node's message names the task's place in a batch, which means nothing there.
-std::string WhyNotRelayed(const absl::Status& status) {
-  std::string text(status.message());
-  if (text.starts_with("tasks[") || text.starts_with("task.")) text.erase(0, text.find('.') + 1);
-  const std::string reason = client::OutcomeUnknown(status) ? "" : client::ReasonOf(status);
-  return Escape(reason.empty() ? text : absl::StrCat(text, " (", reason, ")"));
-}
-
-bool IsForGood(const absl::Status& refusal) {
-  return !IsClusterOutage(refusal) &&
-         (absl::IsInvalidArgument(refusal) || absl::IsAlreadyExists(refusal) || client::IsSetNotOpen(refusal));
-}
 
 client::Options OptionsOfRelay(Common common) {
   common.timeout = std::min(common.timeout, kLockedCallMax);
@@ -43,7 +28,7 @@ client::Options OptionsOfRelay(Common common) {
 }  // namespace
 
 RowSender::RowSender(const Common& common, OutboxTable& table, QueueHolds& holds, GroupHolds& group_holds,
-                     std::vector<RowFate>& fates, const absl::Notification& stop)
+                     RowFates& fates, const absl::Notification& stop)
     : table_(table),
       holds_(holds),
       group_holds_(group_holds),
@@ -52,16 +37,20 @@ RowSender::RowSender(const Common& common, OutboxTable& table, QueueHolds& holds
       sender_(OptionsOfRelay(common)),
       fila_problems_(common),
       row_problems_(common),
-      group_problems_(common) {}
+      group_problems_(common),
+      sets_(common, table, sender_, fates) {}
 
 absl::StatusOr<RowSender::Progress> RowSender::Send(std::vector<OutboxRow> rows) {
   progress_ = {};
-  std::deque<Outgoing> outgoing = TasksOf(std::move(rows));
+  asked_sets_.clear();
+  absl::StatusOr<std::deque<TaskRow>> tasks = TasksOf(std::move(rows));
+  if (!tasks.ok()) return tasks.status();
+  std::deque<TaskRow>& outgoing = *tasks;
   // A queue or group that may refuse again must not spoil the others' batch.
-  const auto held = std::stable_partition(outgoing.begin(), outgoing.end(), [this](const Outgoing& one) {
+  const auto held = std::stable_partition(outgoing.begin(), outgoing.end(), [this](const TaskRow& one) {
     return !holds_.Has(one.row.queue) && !group_holds_.Has(one.row);
   });
-  std::deque<Outgoing> doubtful(std::make_move_iterator(held), std::make_move_iterator(outgoing.end()));
+  std::deque<TaskRow> doubtful(std::make_move_iterator(held), std::make_move_iterator(outgoing.end()));
   outgoing.erase(held, outgoing.end());
   absl::Status status = SendAll(outgoing);
   if (status.ok()) status = SendAll(doubtful);
@@ -69,25 +58,64 @@ absl::StatusOr<RowSender::Progress> RowSender::Send(std::vector<OutboxRow> rows)
   return progress_;
 }
 
-std::deque<RowSender::Outgoing> RowSender::TasksOf(std::vector<OutboxRow> rows) {
-  std::deque<Outgoing> outgoing;
+absl::StatusOr<std::deque<TaskRow>> RowSender::TasksOf(std::vector<OutboxRow> rows) {
+  std::deque<TaskRow> outgoing;
+  std::vector<SetChange> changes;
+  std::set<int64_t> refused;
   std::optional<std::string> waiting_queue;
   for (OutboxRow& row : rows) {
-    if (row.queue == waiting_queue) continue;
-    if (row.is_locked) {
+    absl::StatusOr<RowRequest> request = RequestOfRow(row);
+    if (request.ok() && !std::holds_alternative<v1::NewTask>(*request)) {
+      last_queue_ = row.queue;
+      if (!row.is_locked) changes.push_back({std::move(row), *std::move(request)});
+    } else if (row.queue == waiting_queue) {
+      continue;
+    } else if (row.is_locked) {
       waiting_queue = row.queue;
       HoldQueue(row, absl::FailedPreconditionError("another transaction has locked one of them"));
-    } else if (absl::StatusOr<v1::NewTask> task = TaskOfRow(row); task.ok()) {
-      outgoing.push_back({std::move(row), *std::move(task)});
+    } else if (request.ok()) {
+      outgoing.push_back({std::move(row), std::get<v1::NewTask>(*std::move(request))});
     } else {
-      EndRow(row, task.status());
+      EndRow(row, request.status());
+      refused.insert(row.key.id);
     }
   }
+  const absl::StatusOr<SetSender::Outcome> outcome = sets_.Send(std::move(changes), refused, outgoing);
+  if (!outcome.ok()) return outcome.status();
+  if (outcome->changed) progress_.freed_rows = true;
+  if (outcome->answered) fila_problems_.Recover("Fila answers again");
+  if (!Reached(outcome->outage)) outgoing.clear();
   return outgoing;
 }
 
+bool RowSender::RefuseLateMembers(std::deque<TaskRow>& outgoing, size_t size, const absl::Status& refusal) {
+  std::set<std::string> in_batch, late;
+  for (size_t i = 0; i < size; ++i) in_batch.insert(outgoing[i].task.set());
+  in_batch.erase("");
+  if (in_batch.size() == 1) {
+    late = in_batch;
+  } else {
+    // The refusal names no set. If the relay may not ask about one, halving the batch finds it.
+    std::vector<v1::GetSetRequest> questions;
+    for (const std::string& set : in_batch) {
+      if (asked_sets_.insert(set).second) questions.emplace_back().set_name(set);
+    }
+    const auto answers = sender_.GetSets(questions);
+    for (size_t i = 0; i < answers.size(); ++i) {
+      const bool is_finished = answers[i].ok() && answers[i]->set().state() == v1::SET_STATE_FINISHED;
+      if (is_finished || absl::IsNotFound(answers[i].status())) late.insert(questions[i].name());
+    }
+  }
+  std::erase_if(outgoing, [&](const TaskRow& one) {
+    if (!late.contains(one.task.set())) return false;
+    EndRow(one.row, refusal);
+    return true;
+  });
+  return !late.empty();
+}
+
 // A batch that fails as a whole is halved until it has one queue, and for a bad task until that is alone.
-absl::Status RowSender::SendAll(std::deque<Outgoing>& outgoing) {
+absl::Status RowSender::SendAll(std::deque<TaskRow>& outgoing) {
   int calls = 0;
   const absl::Time end = SinceBoot() + kRoundSearchTime;
   for (size_t size = kRoundRowsMax; !outgoing.empty() && !stop_.HasBeenNotified();) {
@@ -99,6 +127,10 @@ absl::Status RowSender::SendAll(std::deque<Outgoing>& outgoing) {
     const bool reached = Reached(whole);
     if (reached) fila_problems_.Recover("Fila answers again");
     if (!reached) size = outgoing.size();
+    if (reached && client::IsSetNotOpen(whole)) {
+      if (absl::Status locked = table_.KeepLock(); !locked.ok()) return locked;
+      if (RefuseLateMembers(outgoing, size, whole)) continue;
+    }
     const bool about_cluster =
         !reached || (absl::IsResourceExhausted(whole) && client::ReasonOf(whole) != "QUEUE_FULL");
     const bool one_queue = outgoing[0].row.queue == outgoing[size - 1].row.queue;
@@ -109,7 +141,8 @@ absl::Status RowSender::SendAll(std::deque<Outgoing>& outgoing) {
     last_queue_ = outgoing[size - 1].row.queue;
     const bool passed = PassFullGroup(outgoing, size, whole);
     if (!passed) TakeResults(outgoing, size, results);
-    const bool was_bad = !fates_.empty() && fates_.back().kind == RowFate::Kind::kRefused;  // they often come in runs
+    const std::vector<RowFate>& fates = fates_.unwritten();
+    const bool was_bad = !fates.empty() && fates.back().kind == RowFate::Kind::kRefused;  // they often come in runs
     // A refusal names only one group, and each costs the node as much as its whole batch.
     if (passed) size = std::max<size_t>(size / 2, 1);
     if (!passed && (size > 1 || !was_bad)) size *= 2;
@@ -120,7 +153,7 @@ absl::Status RowSender::SendAll(std::deque<Outgoing>& outgoing) {
   return absl::OkStatus();
 }
 
-size_t RowSender::FirstQueues(const std::deque<Outgoing>& outgoing, size_t size) {
+size_t RowSender::FirstQueues(const std::deque<TaskRow>& outgoing, size_t size) {
   std::vector<size_t> starts;
   for (size_t i = 1; i < size; ++i) {
     if (outgoing[i].row.queue != outgoing[i - 1].row.queue) starts.push_back(i);
@@ -128,10 +161,11 @@ size_t RowSender::FirstQueues(const std::deque<Outgoing>& outgoing, size_t size)
   return starts[(starts.size() - 1) / 2];
 }
 
-absl::StatusOr<std::vector<absl::Status>> RowSender::SendBatch(const std::deque<Outgoing>& outgoing, size_t size) {
+absl::StatusOr<std::vector<absl::Status>> RowSender::SendBatch(const std::deque<TaskRow>& outgoing, size_t size) {
   const absl::Time now = table_.Now();
   v1::EnqueueBatchRequest request;
-  std::vector<std::pair<absl::Time, absl::Time>> delayed;  // when each is due, and what Fila is asked for
+  // When each is due, and what Fila is asked for.
+  std::vector<std::tuple<const OutboxRow*, absl::Time, absl::Time>> delayed;
   for (size_t i = 0; i < size; ++i) {
     const OutboxRow& row = outgoing[i].row;
     v1::NewTask& task = *request.add_tasks() = outgoing[i].task;
@@ -139,20 +173,19 @@ absl::StatusOr<std::vector<absl::Status>> RowSender::SendBatch(const std::deque<
     const absl::Time created = std::min(row.created, now);
     const absl::Duration delay = FromProto(task.delay());
     if (delay > absl::ZeroDuration()) {
-      absl::Duration shift = due_order_.TimeFor(created + delay) - (created + delay);
-      if (task.group().empty()) shift = std::min(shift, kUngroupedShiftMax);
+      const absl::Duration shift = due_shifts_.For(row, created + delay);
       *task.mutable_delay() = ToProto(std::min(delay + shift, kScheduleMax));
       // The shift must take none of the time in which the task can run.
       const absl::Duration ttl = FromProto(task.ttl());
       if (ttl > absl::ZeroDuration()) *task.mutable_ttl() = ToProto(std::min(ttl + shift, kScheduleMax));
-      if (created + delay + shift > now) delayed.emplace_back(created + delay, created + delay + shift);
+      if (created + delay + shift > now) delayed.emplace_back(&row, created + delay, created + delay + shift);
     }
     CountFromInsert(now - created, task);
   }
   auto results = sender_.Send(std::move(request));
   const absl::Duration late = table_.Now() - now + table_.clock_lag();
   if (!results.ok()) return results;
-  for (const auto& [due, asked] : delayed) due_order_.Add(due, asked + late);
+  for (const auto& [row, due, asked] : delayed) due_shifts_.Add(*row, due, asked + late);
   return results;
 }
 
@@ -163,18 +196,18 @@ bool RowSender::Reached(const absl::Status& status) {
   return false;
 }
 
-bool RowSender::PassFullGroup(std::deque<Outgoing>& outgoing, size_t size, const absl::Status& refusal) {
+bool RowSender::PassFullGroup(std::deque<TaskRow>& outgoing, size_t size, const absl::Status& refusal) {
   const std::optional<std::string> group = client::FullGroupOf(refusal);
   if (!group.has_value()) return false;
   const std::string queue = outgoing.front().row.queue;
-  const auto is_held = [&](const Outgoing& one) { return one.row.queue == queue && one.row.group == *group; };
+  const auto is_held = [&](const TaskRow& one) { return one.row.queue == queue && one.row.group == *group; };
   const auto first = std::ranges::find_if(outgoing, is_held);
   if (std::cmp_greater_equal(first - outgoing.begin(), size) || !HoldGroup(first->row, refusal)) return false;
   std::erase_if(outgoing, is_held);
   return true;
 }
 
-void RowSender::TakeResults(std::deque<Outgoing>& outgoing, size_t size,
+void RowSender::TakeResults(std::deque<TaskRow>& outgoing, size_t size,
                             const absl::StatusOr<std::vector<absl::Status>>& results) {
   std::optional<std::string> waiting_queue;
   std::optional<std::pair<std::string, std::string>> waiting_group;  // with its queue
@@ -193,25 +226,21 @@ void RowSender::TakeResults(std::deque<Outgoing>& outgoing, size_t size,
   }
   while (!outgoing.empty() && outgoing.front().row.queue == waiting_queue) outgoing.pop_front();
   if (!waiting_group.has_value()) return;
-  std::erase_if(outgoing, [&](const Outgoing& one) {
+  std::erase_if(outgoing, [&](const TaskRow& one) {
     return one.row.queue == waiting_group->first && one.row.group == waiting_group->second;
   });
 }
 
 void RowSender::EndRow(const OutboxRow& row, const absl::Status& result) {
-  if (holds_.Ease(row.queue)) progress_.eased_hold = true;
-  if (group_holds_.Ease(row)) progress_.eased_hold = true;
-  if (result.ok()) return fates_.push_back({.key = row.key});
-  fates_.push_back({.key = row.key, .kind = RowFate::Kind::kRefused, .why = WhyNotRelayed(result)});
-  const std::string queue(CutText(row.queue, 80));
-  row_problems_.Report("refused " + queue, absl::StrCat("refused row ", row.key.id, " for queue ", queue, ": ",
-                                                        fates_.back().why, "; fila outbox status lists all"));
+  if (holds_.Ease(row.queue)) progress_.freed_rows = true;
+  if (group_holds_.Ease(row)) progress_.freed_rows = true;
+  fates_.End(row, result);
 }
 
 void RowSender::HoldQueue(const OutboxRow& row, const absl::Status& refusal) {
   holds_.Hold(row.queue, SinceBoot());
   const std::string why = WhyNotRelayed(refusal);
-  NoteWait(row, why);
+  fates_.Wait(row, why);
   if (IsClusterOutage(refusal)) return;
   row_problems_.Report(absl::StrCat(client::ReasonOf(refusal), " ", row.queue),
                        absl::StrCat("the rows for queue ", row.queue, " wait: ", why));
@@ -220,16 +249,11 @@ void RowSender::HoldQueue(const OutboxRow& row, const absl::Status& refusal) {
 bool RowSender::HoldGroup(const OutboxRow& row, const absl::Status& refusal) {
   if (!group_holds_.Hold(row, SinceBoot())) return false;
   const std::string why = WhyNotRelayed(refusal);
-  NoteWait(row, kOnlyGroupWaits + why);
+  fates_.Wait(row, kOnlyGroupWaits + why);
   group_problems_.Report(
       absl::StrCat(row.queue, " ", row.group),
       absl::StrCat("the rows of one group for queue ", row.queue, " wait, and the others go on: ", why));
   return true;
-}
-
-void RowSender::NoteWait(const OutboxRow& row, const std::string& why) {
-  if (why == row.waits_for || row.is_locked) return;
-  fates_.push_back({.key = row.key, .kind = RowFate::Kind::kWaits, .why = why});
 }
 
 }  // namespace fila::cli

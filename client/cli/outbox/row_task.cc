@@ -4,12 +4,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "client/cpp/base/failure.h"
 #include "common/proto/proto_time.h"
 #include "common/text/names.h"
-#include "server/frontend/http/api/json_fields.h"
 #include "server/frontend/shared/requests/enqueue_plan.h"
 
 namespace fila::cli {
@@ -18,20 +16,6 @@ namespace {
 constexpr absl::Duration kRowTtlMin = absl::Seconds(1);
 
 absl::Status BadRow(const auto&... why) { return absl::InvalidArgumentError(absl::StrCat(why...)); }
-
-absl::Status ReadRowOptions(const std::string& json, v1::NewTask& task) {
-  if (json == "null") return absl::OkStatus();
-  if (json.empty() || json.size() >= kRowOptionsBytesMax)
-    return BadRow("options is too large; headers can have 16 KiB");
-  absl::StatusOr<rest::JsonValue> fields = rest::ParseJson(json);
-  if (!fields.ok()) return BadRow("options ", fields.status().message());
-  if (fields->kind != rest::JsonValue::Kind::kObject) return BadRow(R"(options must be an object, as {"priority":5})");
-  if (const absl::Status read = rest::ReadFields(*std::move(fields), "", &task); !read.ok()) {
-    return BadRow("in options, ", absl::StripPrefix(read.message(), "In the request, "));
-  }
-  if (task.queue().empty() && task.payload().empty()) return absl::OkStatus();
-  return BadRow("the queue and the payload belong in their columns, not in options");
-}
 
 // A node would refuse the whole batch for such a task, and finding it would take many calls.
 absl::Status CheckAsNode(const v1::NewTask& task) {
@@ -51,7 +35,13 @@ void Shorten(google::protobuf::Duration& duration, absl::Duration by, absl::Dura
 
 }  // namespace
 
-absl::StatusOr<v1::NewTask> TaskOfRow(OutboxRow& row) {
+absl::StatusOr<RowRequest> RequestOfRow(OutboxRow& row) {
+  absl::StatusOr<RowRequest> request = ReadRowOptions(row.options);
+  if (!request.ok()) return request;
+  if (auto* const close = std::get_if<v1::CloseSetRequest>(&*request)) {
+    close->set_force(true);
+    return request;
+  }
   if (!IsQueueName(row.queue)) {
     return BadRow("queue must be 1-80 lower-case letters, digits, dots, underscores and dashes, ",
                   "with a letter or digit at both ends");
@@ -60,8 +50,15 @@ absl::StatusOr<v1::NewTask> TaskOfRow(OutboxRow& row) {
     return BadRow("payload has ", row.payload_bytes,
                   " bytes, more than the nodes allow (--max_payload_bytes, 1 MiB by default)");
   }
-  v1::NewTask task;
-  if (absl::Status read = ReadRowOptions(row.options, task); !read.ok()) return read;
+  if (auto* const open = std::get_if<v1::OpenSetRequest>(&*request)) {
+    open->set_queue(row.queue);
+    open->set_from_outbox(true);
+    open->mutable_task()->clear_task_id();
+    open->mutable_task()->set_payload(std::move(row.payload));
+    if (open->task().set().empty() || IsQueueName(open->task().set())) return request;
+    return BadRow("in options, set must be the name of a set");
+  }
+  auto& task = std::get<v1::NewTask>(*request);
   if (task.task_id().empty()) task.set_task_id(row.task_id);
   // Without an id, each repeat would add another task.
   if (task.task_id().empty() || !IsUtf8(task.task_id())) return BadRow("task_id must be 1-128 bytes of text");
@@ -69,7 +66,7 @@ absl::StatusOr<v1::NewTask> TaskOfRow(OutboxRow& row) {
   if (task.request_id().empty()) task.set_request_id(absl::StrCat(row.key.id, "@", row.key.created));
   if (absl::Status valid = CheckAsNode(task); !valid.ok()) return valid;  // each node has its own limit for payloads
   task.set_payload(std::move(row.payload));
-  return task;
+  return request;
 }
 
 void CountFromInsert(absl::Duration age, v1::NewTask& task) {

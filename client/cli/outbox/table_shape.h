@@ -1,0 +1,46 @@
+// What the table fila_outbox should look like, and how to read one that an application's tools have changed.
+#ifndef FILA_CLIENT_CLI_OUTBOX_TABLE_SHAPE_H_
+#define FILA_CLIENT_CLI_OUTBOX_TABLE_SHAPE_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/cli/outbox/database.h"
+
+namespace fila::cli {
+
+// The start of `error`, if the column `options` is not of type jsonb and can't be cast to it.
+inline constexpr char kOptionsAreNoJson[] = "options is not valid JSON: ";
+// True for each row that opens or closes a set, and for few others. It is valid for any type of `options`.
+inline constexpr char kMayChangeSetSql[] = R"(strpos(options::text, '_set"') > 0)";
+
+// The table's name for SQL. Without a schema, the search_path decides.
+std::string OutboxName(const std::string& schema);
+// The SQL that creates the table. It can be repeated.
+std::string OutboxSchemaSql(const std::string& schema);
+
+struct TableShape {
+  // A subquery with the table's columns in their usual types, and with options_bytes and may_change_set.
+  std::string Rows() const;
+
+  std::string name;                        // for SQL
+  std::string oid = {};                    // empty if there is no such table
+  std::vector<std::string> problems = {};  // why no relay can use it
+  std::string error_type = {};
+  std::string waits_for_type = {};
+  bool read_only = false;  // the server is, as a standby is
+  bool options_are_jsonb = true;
+  bool created_at_has_zone = true;
+  bool id_has_default = true;
+  bool queue_can_be_null = false;
+  bool has_index_of_sets = false;
+  bool can_resist = false;  // a trigger, rule or constraint may keep a row from being changed or deleted
+};
+
+// Reads only the catalog.
+absl::StatusOr<TableShape> InspectOutbox(Database& database, const std::string& schema);
+
+}  // namespace fila::cli
+
+#endif  // FILA_CLIENT_CLI_OUTBOX_TABLE_SHAPE_H_
