@@ -58,6 +58,7 @@ fila_test_packages=(
   libnss-wrapper  # a name that gets a new address
   gunicorn php-cli libacl1 libapparmor1  # endpoints for fila work --post; the libraries are for PHP-FPM (see tools.sh)
   postgresql pgbouncer python3-psycopg2  # the outbox; its tests start servers of their own
+  ruby-activerecord ruby-pg python3-alembic python3-django  # the tools that manage an outbox's table
   esbuild  # bundles the TypeScript package
   e2fsprogs xfsprogs btrfs-progs  # full disks with real file systems
   spin  # checks the model of rule 20

@@ -23,6 +23,9 @@ BACKLOGS = {
     "with a priority and a header": (
         "'q'", "jsonb_build_object('priority', 3, 'headers', jsonb_build_object('n', i::text))"),
     "10,000 queues": ("'q' || i % 10000", "NULL"),
+    "sets of three": (
+        "CASE WHEN i % 5 IN (0, 4) THEN 'done' ELSE 'q' END",
+        "jsonb_build_object(CASE i % 5 WHEN 0 THEN 'open_set' WHEN 4 THEN 'close_set' ELSE 'set' END, 's' || i / 5)"),
 }
 
 
@@ -43,7 +46,7 @@ def move(rows: int, queue: str, options: str) -> tuple[float, float]:
         wait_until("the table is empty", is_empty, 600)
         took = time.monotonic() - began
         stored = sum(queue["ready"] for queue in cluster.json("queue", "list"))
-        assert stored == rows, f"{stored} tasks are stored"
+        assert stored == (rows * 3 // 5 if "open_set" in options else rows), f"{stored} tasks are stored"
         return rows / took, relay.peak_mib()
 
 

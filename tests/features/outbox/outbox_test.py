@@ -20,36 +20,14 @@ import psycopg2
 from documents.transcript_test import play, steps
 from harness import FILA, PROGRAMS, TOP, free_address, freeze, main, output_of, wait_until
 from harness.cluster import Cluster, caller
-from harness.postgres import Postgres, without_libpq_settings
-from relays import Outbox, Relay
+from harness.postgres import Postgres
+from relays import NODE, POSTGRES, Case, Outbox, Relay, numbers, start_servers
 
-POSTGRES, NODE = Postgres(), Cluster(ids=(1,))
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 
 
 def setUpModule() -> None:
-    unittest.enterModuleContext(POSTGRES)
-    unittest.enterModuleContext(NODE)
-    # Even a command that misreads its --database must not reach the system's cluster.
-    NODE.environment = without_libpq_settings(NODE.environment) | {"PGHOST": "127.0.0.1", "PGPORT": str(POSTGRES.port)}
-
-
-def numbers(count: int) -> list[str]:
-    return [str(number) for number in range(count)]
-
-
-class Case(unittest.TestCase):
-    def setUp(self) -> None:
-        self.outbox = self.enterContext(Outbox(POSTGRES, NODE))
-        self.queue = self.outbox.name
-
-    def task(self, task_id: str) -> Any:
-        return NODE.call(f"queues/{self.queue}/tasks/{task_id}")
-
-    def seconds_until(self, field: str, task_id: str) -> float:
-        task = self.task(task_id)["task"]
-        return (datetime.datetime.fromisoformat(task[field]) -
-                datetime.datetime.fromisoformat(task["enqueue_time"])).total_seconds()
+    start_servers()
 
 
 class Guide(Case):
@@ -137,7 +115,7 @@ class Rows(Case):
             *((self.queue, payload, options, error) for payload, options, error in [
                 ("x" * 1_100_000, None, "^payload: must have at most .*PAYLOAD_TOO_LARGE"),
                 ("", {"prio": 1}, '"prio" is no field'), ("", {"priority": 10}, "^priority: must be 0-9"),
-                ("", {"delay": 30}, "delay must be a duration"), ("", {"delay": "-5s"}, "DELAY_OUT_OF_RANGE"),
+                ("", {"delay": "soon"}, "delay must be a duration"), ("", {"delay": "400 days"}, "DELAY_OUT_OF_RANGE"),
                 ("", {"ttl": "0.1s"}, "TTL_OUT_OF_RANGE"), ("", "{}", "must be an object"),
                 ("", {"queue": "other"}, "in their columns"), ("", {"headers": {"a": "b" * 200_000}}, "too large"),
                 ("other", {"task_id": "first"}, "TASK_ID_CONFLICT"), ("", {"set": "none"}, "SET_NOT_OPEN")])]
@@ -378,12 +356,46 @@ class Sizes(Case):
         for number in (0, 999, 1000, 2499):
             self.assertEqual(self.outbox.take(f"{self.queue}-{number}", 3), numbers(3))
 
-    def test_rows_with_the_same_delay_keep_their_order(self) -> None:
-        NODE.fila("queue", "create", self.queue)
+    def test_rows_with_the_same_delay_keep_their_order_in_a_fifo_group(self) -> None:
+        NODE.fila("queue", "create", self.queue, "--ordered-groups", "yes")
         for _ in range(2):
             self.outbox.relay().wait_for("relaying")
-        self.outbox.fill(10_000, f"'{self.queue}'", "i", """'{"delay": "3s", "group": "g"}'""")
-        self.assertEqual(self.outbox.take(self.queue, 10_000), numbers(10_000))
+        self.outbox.fill(10_000, f"'{self.queue}'", "i", """'{"delay": "3600s", "group": "g"}'""")
+        self.outbox.drain()
+        due = {int(task["payload"]): datetime.datetime.fromisoformat(task["task"]["due_time"])
+               for task in NODE.json("task", "list", self.queue, "--payload", "--limit", "0")}
+        self.assertEqual(sorted(due, key=lambda number: (due[number], number)), list(range(10_000)))
+
+    def test_a_slow_call_postpones_only_its_own_fifo_group_by_much(self) -> None:
+        def insert(task_id: str, rows: str) -> None:
+            outbox.sql("INSERT INTO fila_outbox (queue, task_id, created_at, options) "
+                       "SELECT queue, %s || own, %s, jsonb_build_object('delay', 3600, 'group', own) "
+                       f"FROM (VALUES {rows}) AS rows(queue, own)", task_id, began)
+
+        def seconds_late(queue: str, task_id: str) -> float:
+            due = datetime.datetime.fromisoformat(cluster.call(f"queues/{queue}/tasks/{task_id}")["task"]["due_time"])
+            return float((due - began).total_seconds()) - 3600
+
+        cluster = self.enterContext(Cluster(ids=(1,)))
+        outbox = self.enterContext(Outbox(POSTGRES, cluster))
+        cluster.fila("queue", "create", "fifo", "--ordered-groups", "yes")
+        outbox.add("loose")
+        outbox.relay()
+        outbox.drain()
+        began = outbox.sql("SELECT now()")[0][0]
+        freeze(cluster.processes[1].pid)
+        insert("first-", "('fifo', 'a'), ('loose', 'a')")
+        wait_until("the call has taken 3 s", lambda: outbox.sql(
+            "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND state = 'idle in transaction' "
+            "AND state_change < now() - interval '3 s'"))
+        os.kill(cluster.processes[1].pid, signal.SIGCONT)
+        outbox.drain()
+        insert("second-", "('fifo', 'a'), ('fifo', 'b'), ('loose', 'a')")
+        outbox.drain()
+        # The second batch's own call makes its three tasks equally late.
+        on_time = seconds_late("fifo", "second-b")
+        self.assertGreater(seconds_late("fifo", "second-a") - on_time, 2.9)
+        self.assertAlmostEqual(seconds_late("loose", "second-a") - on_time, 0.5, delta=0.01)
 
     def test_an_idle_relay_reads_neither_refused_rows_nor_the_backlog_of_a_full_queue(self) -> None:
         def counts() -> tuple[Any, ...]:

@@ -2,6 +2,7 @@
 
 import base64
 import contextlib
+import datetime
 import functools
 import itertools
 import json
@@ -9,6 +10,7 @@ import pathlib
 import re
 import signal
 import subprocess
+import unittest
 from typing import Any
 
 import psycopg2
@@ -17,6 +19,7 @@ from harness import FILA, PATIENCE_SECONDS, output_of, wait_until
 from harness.cluster import Cluster
 from harness.postgres import Postgres, without_libpq_settings
 
+POSTGRES, NODE = Postgres(), Cluster(ids=(1,))
 _numbers = itertools.count()
 
 
@@ -115,3 +118,29 @@ class Outbox(contextlib.ExitStack):
 
     def added(self, queue: str) -> int:
         return int(self.cluster.call(f"queues/{queue}")["added"])
+
+
+def start_servers() -> None:
+    """For setUpModule."""
+    unittest.enterModuleContext(POSTGRES)
+    unittest.enterModuleContext(NODE)
+    # Even a command that misreads its --database must not reach the system's cluster.
+    NODE.environment = without_libpq_settings(NODE.environment) | {"PGHOST": "127.0.0.1", "PGPORT": str(POSTGRES.port)}
+
+
+def numbers(count: int) -> list[str]:
+    return [str(number) for number in range(count)]
+
+
+class Case(unittest.TestCase):
+    def setUp(self) -> None:
+        self.outbox = self.enterContext(Outbox(POSTGRES, NODE))
+        self.queue = self.outbox.name
+
+    def task(self, task_id: str) -> Any:
+        return NODE.call(f"queues/{self.queue}/tasks/{task_id}")
+
+    def seconds_until(self, field: str, task_id: str) -> float:
+        task = self.task(task_id)["task"]
+        return (datetime.datetime.fromisoformat(task[field]) -
+                datetime.datetime.fromisoformat(task["enqueue_time"])).total_seconds()
