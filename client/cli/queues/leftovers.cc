@@ -77,7 +77,8 @@ void Leftovers::NotErased(const TasksSettings& tasks) {
   const auto note_results = [this](const std::string& what) {
     Note(console_, what, " stays readable until the dedup window ends, which is ",
          absl::FormatDuration(FromProto(stats_.settings().dedup_window())),
-         " after the task; only fila queue delete removes it sooner");
+         " after the task; only fila queue delete removes it sooner, and a set keeps its own copy until fila set "
+         "delete");
   };
   for (size_t i = 0; i < std::min(tasks.task_ids.size(), kNamedMax); ++i) {
     const std::string& id = tasks.task_ids[i];

@@ -88,7 +88,7 @@ class Client:
         """As fila.Client.close_set."""
         return await self._carry_out(self._calls.sets.close(name, accept_failures, force))
 
-    async def get_set(self, name: AnySet) -> TaskSet:
+    async def get_set(self, name: Union[AnySet, OutboxSet]) -> TaskSet:
         """As fila.Client.get_set."""
         return await self._carry_out(self._calls.sets.get(name))
 
@@ -104,7 +104,7 @@ class Client:
         """As fila.Client.wait_set."""
         return await self._carry_out(self._calls.sets.wait(name, timeout))
 
-    async def set_members(self, name: AnySet, *, state: str = "") -> AsyncIterator[SetMember]:
+    async def set_members(self, name: Union[AnySet, OutboxSet], *, state: str = "") -> AsyncIterator[SetMember]:
         """As fila.Client.set_members, for `async for`."""
         request = _set_calls.members_request(name, state)
         while True:

@@ -102,7 +102,7 @@ class Client:
         accept_failures drops its require_success. A set that an outbox has opened is refused without `force`."""
         return self._carry_out(self._calls.sets.close(name, accept_failures, force))
 
-    def get_set(self, name: AnySet) -> TaskSet:
+    def get_set(self, name: Union[AnySet, OutboxSet]) -> TaskSet:
         """Returns a set with its counts, or raises NotFound. It lasts until 10 minutes after its follow-up ends."""
         return self._carry_out(self._calls.sets.get(name))
 
@@ -119,7 +119,7 @@ class Client:
         instead. Raises NotDone after `timeout` seconds."""
         return self._carry_out(self._calls.sets.wait(name, timeout))
 
-    def set_members(self, name: AnySet, *, state: str = "") -> Iterator[SetMember]:
+    def set_members(self, name: Union[AnySet, OutboxSet], *, state: str = "") -> Iterator[SetMember]:
         """The set's members with their results, which it reads page by page. In a follow-up, pass task.finished_set.
         `state` chooses those that are "pending", "done", "dead" or "cancelled"; "failed" means the last two."""
         request = _set_calls.members_request(name, state)

@@ -47,7 +47,7 @@ class SetMember:
 
 class OutboxSet(OnlyForOutbox):
     """A set whose rows go through an outbox. Only fila.outbox.open_set makes one. Pass it to the functions of
-    fila.outbox, and after the commit to Client.wait_set."""
+    fila.outbox, and after the commit to Client.wait_set. Once it has arrived, get_set and set_members take it too."""
 
     name: str  # the set's name
     _queue: str

@@ -85,8 +85,7 @@ void TaskMachine::ApplyBatch(const std::string& body, EntryResult* result) {
   budget_ = {.rows = batch.rows_max() == 0 ? kBudget.rows : batch.rows_max(), .bytes = kBudget.bytes};
   const bool spares = batch.expire_before_us() != 0 && entry_.version >= kApplyVersionOfSparedLeases;
   if (!IsRestoring()) HandleDue(spares ? std::min(batch.expire_before_us() - 1, entry_.now_us) : entry_.now_us);
-  FinishSets();
-  debouncer_.FreeWaiting();
+  SettleSetsAndKeys();
   Command command;
   CommandResult scratch;
   for (const std::string_view bytes : commands_) {
@@ -107,8 +106,7 @@ void TaskMachine::ApplyBatch(const std::string& body, EntryResult* result) {
         outcome->set_put_off(true);
       }
     }
-    FinishSets();
-    debouncer_.FreeWaiting();
+    SettleSetsAndKeys();
   }
   sweeper_.TrimHistories();
 }

@@ -182,7 +182,9 @@ class TaskMachine {
   // task_set.cc
   void ChangeSet(const storage::v1::ChangeSetCommand& command, CommandResult* result);
   void ChangeMembers(const storage::v1::ChangeSetCommand& command, storage::v1::SetOutcome* outcome);
-  // Finishes the sets whose last member has ended. Only call this between commands.
+  // Does what a command has left to do, so that nothing of it stays only in memory. Only call this between commands.
+  void SettleSetsAndKeys();
+  // Finishes the sets whose last member has ended.
   void FinishSets();
   void FinishSet(storage::v1::SetState* set);
 

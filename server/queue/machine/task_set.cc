@@ -3,7 +3,9 @@
 // A member can end in the middle of any command. So that only changes the set's counts, and FinishSets adds the
 // follow-up tasks when the command is over.
 #include <algorithm>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "server/common/tasks/set_states.h"
 #include "server/queue/machine/task_machine.h"
@@ -49,6 +51,7 @@ void TaskMachine::ChangeSet(const storage::v1::ChangeSetCommand& command, Comman
     sets_.Close(&set);
     if (CanFinish(set)) FinishSet(&set);
     sets_.Put(set);
+    if (HasFailed(set)) states_.memberships().TellParent(set);
   }
   *outcome->mutable_set() = std::move(set);
 }
@@ -70,7 +73,7 @@ void TaskMachine::ChangeMembers(const storage::v1::ChangeSetCommand& command, st
     if ((row.state == TaskState::kDead) != command.has_redrive()) continue;
     if (command.has_redrive()) {
       states_.Revive(queue, task_id, &row, entry_.now_us);
-    } else if (memberships.IsWantedElsewhere(seen.set(), membership, row)) {
+    } else if (memberships.IsWantedElsewhere(seen.set(), row)) {
       memberships.Withdraw(&set, &membership, &row);
       states_.Rewrite(*queue, task_id, row);
       outcome->set_spared(outcome->spared() + 1);
@@ -84,8 +87,24 @@ void TaskMachine::ChangeMembers(const storage::v1::ChangeSetCommand& command, st
   }
 }
 
+// A follow-up or a freed key can replace a task that sets share, and so empty those. kSharersPerEntryMax bounds that.
+void TaskMachine::SettleSetsAndKeys() {
+  do {
+    FinishSets();
+    debouncer_.FreeWaiting();
+  } while (sets_.has_emptied() && entry_.version >= kApplyVersionOfSetMembers);
+}
+
 void TaskMachine::FinishSets() {
-  for (const std::string& name : sets_.TakeEmptied()) {
+  std::vector<std::string> emptied;
+  while (sets_.has_emptied()) {  // parents first hear of their inner sets, whatever the order was
+    for (std::string& name : sets_.TakeEmptied()) {
+      SetState set;
+      if (entry_.version >= kApplyVersionOfSetMembers && sets_.Find(name, &set)) states_.memberships().TellParent(set);
+      emptied.push_back(std::move(name));
+    }
+  }
+  for (const std::string& name : emptied) {
     SetState set;
     // The same command may have added new members.
     if (!sets_.Find(name, &set) || !CanFinish(set)) continue;

@@ -170,6 +170,7 @@ constexpr RowTraits DescribeKind(RowKind kind) {
     case RowKind::kSetNumber:     return {kOther,  kByKey,   kOnce,  kYes, HasNoTimes,    "sets"};
     case RowKind::kFollowUp:      return {kOther,  kByKey,   kOnce,  kYes, HasNoTimes,    "sets"};
     case RowKind::kMember:        return {kOther,  kScanned, kOften, kYes, HasNoTimes,    "sets"};
+    case RowKind::kEndedMember:   return {kOther,  kByKey,   kOften, kYes, HasNoTimes,    "sets"};
     case RowKind::kMemberRecord:  return {kOther,  kByKey,   kOften, kYes, HasNoTimes,    "sets"};
     case RowKind::kMemberId:      return {kNumber, kByKey,   kOften, kYes, HasNoTimes,    "sets"};
     case RowKind::kSharer:        return {kOther,  kScanned, kOnce,  kYes, HasNoTimes,    "sets"};

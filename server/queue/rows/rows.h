@@ -52,10 +52,11 @@
 //   n number                 its name, and its follow-up task without the content. Members know only the number
 //   c number                 the content of its follow-up task. It belongs to that task once the set has finished
 //   y set member             a task in a set. Tasks get their number as a member when they first join one
+//   ! set queue task-id      the newest member with this id that has ended; without a queue: an inner set, by its name
 //   z member                 what has become of it, with its result; only once it has ended, or is shared
 //   = queue task-id          that number, if the newest task with this id has ended, and has such a row
 //   ~ member set             a set that shares this unfinished task
-//   ? member                 not all of those sets know its state yet; the next to tell
+//   ? member                 not all of those sets, or an inner set's parent, know its state yet; the next to tell
 //   f set                    a set that is gone, and the next of its members to delete
 //   w queue                  it has rows of removed tasks to sweep, or groups, lanes or tasks to review
 //   O                        how far a snapshot is restored
@@ -140,6 +141,7 @@ enum class RowKind : char {
   kReusedId = 'x',
   kResuming = 'q',
   kMember = 'y',
+  kEndedMember = '!',
   kMemberRecord = 'z',
   kMemberId = '=',
   kSharer = '~',
@@ -181,7 +183,8 @@ std::string_view KindKey(RowKind kind, std::string* key);
 std::string_view QueueKey(std::string_view name, std::string* key);
 std::string_view ScheduleKey(std::string_view name, std::string* key);
 std::string_view SetKey(std::string_view name, std::string* key);
-// For kSetNumber, kFollowUp and kSetSweep; with a member's number, for kMemberRecord and kMemberNews.
+// For kSetNumber, kFollowUp and kSetSweep, and the start of kEndedMember;
+// with a member's number, for kMemberRecord and kMemberNews.
 std::string_view SetNumberKey(RowKind kind, uint64_t set, std::string* key);
 // For kMember and kSharer.
 std::string_view PairKey(RowKind kind, uint64_t first, uint64_t second, std::string* key);
@@ -474,6 +477,7 @@ struct TaskRow : RowOptions {
   uint64_t member = 0;        // its number in the sets that list it (memberships.h); 0: none does
   uint64_t listed_in = 0;     // the one of those that added it; until it ends
   bool shared = false;        // others of them have added it again; until it ends
+  bool wanted_alone = false;  // a call without a set has added it again; until it ends
   bool ends_set = false;      // it is the follow-up of the set whose number is `member`; until it ends
   // Views into the decoded bytes, or into the command.
   std::string_view worker_id;       // leased: who has it; ended: who acked it by name

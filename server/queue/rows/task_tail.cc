@@ -26,7 +26,8 @@ enum class TailTag : uint8_t {
   kMember = 14,
   kListedIn = 15,
   kShared = 16,
-  kEndsSet = 17
+  kEndsSet = 17,
+  kWantedAlone = 18
 };
 
 constexpr size_t kTailSizeBytes = 2;
@@ -78,6 +79,9 @@ void ReadTailField(RowReader* reader, TaskRow* row) {
     case TailTag::kShared:
       row->shared = true;
       return;
+    case TailTag::kWantedAlone:
+      row->wanted_alone = true;
+      return;
     case TailTag::kEndsSet:
       row->ends_set = true;
       return;
@@ -119,6 +123,7 @@ void AppendTail(const TaskRow& row, std::string* out) {
   if (row.member != 0) field(TailTag::kMember).Varint(row.member);
   if (row.listed_in != 0) field(TailTag::kListedIn).Varint(row.listed_in);
   if (row.shared) field(TailTag::kShared);
+  if (row.wanted_alone) field(TailTag::kWantedAlone);
   if (row.ends_set) field(TailTag::kEndsSet);
   const size_t size = out->size() - begin;
   writer.Byte(static_cast<uint8_t>(size >> 8));

@@ -247,9 +247,12 @@ class Sets(Case):
             with self.subTest(number), self.assertRaisesRegex(TypeError, r"fila\.outbox\."):
                 call()
         self.assertEqual(len(self.column("id")), 1)
-        self.assertRaises(fila.NotFound, client.close_set, "rows")
+        outbox.open_set(db, "direct", "reports")
+        for named in "rows", "direct", direct:
+            self.assertRaisesRegex(fila.Invalid, "through an outbox", client.close_set, named)
         self.relay()
-        self.assertRaisesRegex(fila.Refused, "through an outbox", client.close_set, "rows")
+        self.assertEqual((client.get_set(opened).state, list(client.set_members(opened))), ("open", []))
+        self.assertIn("through an outbox", CLUSTER.run("set", "close", "rows").stderr)
 
     def test_a_wrong_argument_is_named(self) -> None:
         for name, arguments in (("name", {"name": "No name"}), ("abandon_after", {"abandon_after": 0.5}),

@@ -308,6 +308,7 @@ class Permissions(unittest.TestCase):
         for name in "ListSetMembers", "CancelSetMembers", "RedriveSetMembers":
             for call in self.over_grpc, self.over_http:
                 self.assertEqual(call(name, {"name": "across"}, CASES[name][0].needs), Code.PERMISSION_DENIED, name)
+        self.assertNotIn("beyond", str(self.call("sets/across/members", "enqueue:mail")))
         members = self.call("sets/across/members", "enqueue:*")[1]["members"]
         self.assertEqual([one["state"] for one in members], ["SET_MEMBER_STATE_DEAD", "SET_MEMBER_STATE_PENDING"])
         self.assertEqual(self.call("sets/across/members:cancel", "admin:*", {})[1]["cancelled"], "1")

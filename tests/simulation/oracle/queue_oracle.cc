@@ -131,9 +131,7 @@ void QueueOracle::Committed(const Entry& entry, const std::vector<CommandResult>
     commands_done_ = i + 1;
     if (due_handled_ && (command.has_lease() || command.has_configure_queue())) PlaceReturned();
     OnCommand(command, result);
-    FinishSets();
-    FollowHolds();
-    OutrunInGroups();
+    SettleSetsAndKeys();
   }
   if (due_handled_) PlaceReturned();
 }
@@ -231,9 +229,7 @@ void QueueOracle::HandleDue(int64_t now_us, int64_t expire_before_us) {
   for (auto& [id, task] : tasks_) ExpireIfLate(&task);
   LetQueuesGo();
   ForgetSets(overdue);
-  FinishSets();
-  FollowHolds();
-  OutrunInGroups();
+  SettleSetsAndKeys();
 }
 
 void QueueOracle::ExpireIfLate(Task* task) {

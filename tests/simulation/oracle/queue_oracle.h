@@ -119,8 +119,9 @@ class QueueOracle {
     uint32_t queue_number = 0;  // 0: the follow-up task of an unfinished set
     std::string id;
     bool withdrawn = false;
-    bool purged = false;          // it counts as cancelled a little later
-    bool outlived = false;        // a newer task with its id has ended
+    bool purged = false;    // it counts as cancelled a little later
+    bool outlived = false;  // a new member has not replaced it, but a newer one with its id
+    std::string inner_set = {};
     mutable uint64_t number = 0;  // as the nodes have shown it; 0 until then
   };
   struct Set {
@@ -161,6 +162,7 @@ class QueueOracle {
     bool died_in_noted = false;  // by the nodes, even if the set does not count redriven members
     uint64_t identity = 0;       // rises in the order in which tasks first join a set that lists them; 0: it never has
     Membership listed_in;        // the one of those sets that added it
+    bool wanted_alone = false;
     std::string replace_key;
     bool replaceable = false;
     std::string replaced_by;
@@ -421,16 +423,20 @@ class QueueOracle {
   void ForgetSet(const std::string& name);
   void ForgetSets(const std::vector<std::string>& overdue);
   void CountPurgedMembers();
-  // Runs after the due rows of an entry, and after each command.
   void FinishSets();
+  static bool CanFinish(const Set& set);
   void AddFollowUp(const std::string& name, Set* set);
   void CheckSet(const Set& set, const storage::v1::SetState& state) const;
   void CheckSets(const queue::Table& table) const;
   // queue_oracle_members.cc
   void OnChangeMembers(const storage::v1::ChangeSetCommand& command, const storage::v1::SetOutcome& outcome);
-  // Whether a cancel must spare the task. Empty if it may, because a set that is gone may still hold it.
-  std::optional<bool> IsWantedElsewhere(const Set& set, const Task& task) const;
+  bool IsWantedElsewhere(const Set& set, const Task& task) const;
   void Enlist(Set* set, const Task& task);
+  void Enlist(Set* set, uint64_t identity, const Listed& member);
+  // Inner sets that have failed count as dead.
+  void TellParents();
+  // Runs after the due rows of an entry, and after each command.
+  void SettleSetsAndKeys();
   // For a task that a call has added again.
   void Share(const std::string& name, Ticket call, Task* task);
   // Tells all its sets.
@@ -438,7 +444,7 @@ class QueueOracle {
   void AnnouncePurge(const Task& task);
   void Recount(Set* set, storage::v1::MemberState before, storage::v1::MemberState after);
   // For a task that was dead.
-  void Relist(Task* task);
+  void Relist(Task* task, const Membership& died_in);
   void FollowPurges(Set* set, const queue::Table& table);
   void CheckMembers(const Set& set, const queue::Table& table) const;
   // queue_oracle_temporary.cc
@@ -545,7 +551,6 @@ class QueueOracle {
   uint64_t last_set_ = 0;                                           // number of the newest one
   uint64_t sets_finished_ = 0;
   uint64_t identities_ = 0;
-  std::set<uint64_t> orphans_;       // members of sets that are gone
   std::map<Ticket, Epoch> put_off_;  // dequeues whose newest command was put off
   uint64_t leased_bytes_ = 0;        // by the entry that is being checked
   Replay replay_;

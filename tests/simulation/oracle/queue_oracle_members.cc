@@ -23,6 +23,10 @@ constexpr MemberState kCancelledMember = storage::v1::MEMBER_STATE_CANCELLED;
 
 bool IsFinal(MemberState state) { return state == kDoneMember || state == kCancelledMember; }
 
+bool Counts(const QueueOracle::Set& set, uint64_t identity) {
+  return !set.finished && set.listed.contains(identity) && !set.listed.at(identity).withdrawn;
+}
+
 std::vector<storage::v1::FoundMember> AllMembers(const queue::Table& table, uint64_t set) {
   return queue::FindMembers(table, set, 0, SIZE_MAX);
 }
@@ -40,25 +44,64 @@ void QueueOracle::Recount(Set* set, MemberState before, MemberState after) {
 }
 
 void QueueOracle::Enlist(Set* set, const Task& task) {
-  const uint32_t queue = queues_.at(task.queue).number;
-  const uint64_t number = set->listed.contains(task.identity) ? set->listed.at(task.identity).number : 0;
-  std::erase_if(set->listed, [&](const auto& known) {
-    const Listed& old = known.second;
-    const bool is_namesake = old.queue_number == queue && old.id == task.id && !old.outlived && !old.withdrawn;
-    if (known.first != task.identity && !(is_namesake && (old.purged || old.state == kCancelledMember))) return false;
-    Recount(set, old.state, kNoMember);
-    return true;
-  });
   const MemberState state = task.state == Task::State::kEnded  ? kDoneMember
                             : task.state == Task::State::kDead ? kDeadMember
                                                                : kPendingMember;
-  set->listed[task.identity] = {
-      .state = state, .queue = task.queue, .queue_number = queue, .id = task.id, .number = number};
-  Recount(set, kNoMember, state);
+  const uint64_t number = set->listed.contains(task.identity) ? set->listed.at(task.identity).number : 0;
+  Enlist(set, task.identity,
+         {.state = state,
+          .queue = task.queue,
+          .queue_number = queues_.at(task.queue).number,
+          .id = task.id,
+          .number = number});
+}
+
+void QueueOracle::Enlist(Set* set, uint64_t identity, const Listed& member) {
+  uint64_t replaced = 0;
+  for (auto& [known, old] : set->listed) {
+    const bool is_namesake = old.inner_set == member.inner_set &&
+                             (!old.inner_set.empty() || (old.queue == member.queue && old.id == member.id));
+    // A purged task is swept before its id is used again.
+    const bool has_ended =
+        IsFinal(old.state) || (old.purged && old.inner_set.empty() && old.queue_number == member.queue_number);
+    if (is_namesake && has_ended && !std::exchange(old.outlived, true)) replaced = known;
+  }
+  if (set->listed.contains(identity)) replaced = identity;
+  if (auto old = set->listed.extract(replaced)) Recount(set, old.mapped().state, kNoMember);
+  set->listed[identity] = member;
+  Recount(set, kNoMember, member.state);
+}
+
+void QueueOracle::TellParents() {
+  for (bool changed = true; std::exchange(changed, false);) {
+    for (auto& [name, set] : sets_) {
+      const auto parent =
+          std::ranges::find(sets_, set.parent.number, [](const auto& one) { return one.second.number; });
+      if (parent == sets_.end() || !parent->second.listed.contains(set.identity)) continue;
+      const bool has_failed = set.closed && set.members == 0 && set.require_success && set.failed > 0;
+      const MemberState state = has_failed ? kDeadMember : kPendingMember;
+      const MemberState before = std::exchange(parent->second.listed.at(set.identity).state, state);
+      Recount(&parent->second, before, state);
+      changed |= before != state;
+    }
+  }
+}
+
+void QueueOracle::SettleSetsAndKeys() {
+  for (bool more = true; more;) {
+    FinishSets();
+    FollowHolds();
+    OutrunInGroups();
+    TellParents();
+    more = apply_version_ >= queue::kApplyVersionOfSetMembers &&
+           std::ranges::any_of(sets_, [](const auto& known) { return CanFinish(known.second); });
+  }
 }
 
 void QueueOracle::Share(const std::string& name, Ticket call, Task* task) {
-  if (name.empty() || apply_version_ < queue::kApplyVersionOfSetMembers) return;
+  if (apply_version_ < queue::kApplyVersionOfSetMembers) return;
+  task->wanted_alone |= name.empty();
+  if (name.empty()) return;
   if (!TakesMembers(name, call)) return OnSetNotOpen(name, call);
   Set& set = sets_.at(name);
   const auto known = set.listed.find(task->identity);
@@ -66,7 +109,8 @@ void QueueOracle::Share(const std::string& name, Ticket call, Task* task) {
   if (task->identity == 0) task->identity = ++identities_;
   Enlist(&set, *task);
   const bool is_open = task->state == Task::State::kReady || task->state == Task::State::kLeased;
-  if (is_open && task->member.set.empty()) task->member = {name, set.number};
+  if (is_open && (SetOf(task->member).empty() || sets_.at(task->member.set).finished))
+    task->member = {name, set.number};
 }
 
 void QueueOracle::Announce(const Task& task, MemberState state) {
@@ -76,9 +120,7 @@ void QueueOracle::Announce(const Task& task, MemberState state) {
       set.forget_us = now_.cluster_time_us + kMembersKeptUs;
     }
     for (auto& [identity, member] : set.listed) {
-      if (identity != task.identity) {
-        member.outlived |= IsFinal(state) && member.queue_number == queue && member.id == task.id;
-      } else if (!member.withdrawn && !member.purged && !IsFinal(member.state)) {
+      if (identity == task.identity && !member.withdrawn && !member.purged && !IsFinal(member.state)) {
         member.queue = task.queue;
         member.queue_number = queue;
         Recount(&set, std::exchange(member.state, state), state);
@@ -99,11 +141,12 @@ void QueueOracle::AnnouncePurge(const Task& task) {
   }
 }
 
-void QueueOracle::Relist(Task* task) {
+void QueueOracle::Relist(Task* task, const Membership& died_in) {
   Announce(*task, kPendingMember);
-  if (!task->member.set.empty() || SetOf(task->listed_in).empty()) return;
-  const Set& own = sets_.at(task->listed_in.set);
-  if (!own.finished && !own.listed.at(task->identity).withdrawn) task->member = task->listed_in;
+  for (const Membership& own : {task->listed_in, died_in}) {
+    if (task->member.set.empty() && !SetOf(own).empty() && Counts(sets_.at(own.set), task->identity))
+      task->member = own;
+  }
 }
 
 void QueueOracle::FollowPurges(Set* set, const queue::Table& table) {
@@ -118,14 +161,9 @@ void QueueOracle::FollowPurges(Set* set, const queue::Table& table) {
   }
 }
 
-std::optional<bool> QueueOracle::IsWantedElsewhere(const Set& set, const Task& task) const {
-  if (task.listed_in.set.empty()) return true;
-  for (const auto& [name, other] : sets_) {
-    const auto known = other.listed.find(task.identity);
-    if (&other != &set && known != other.listed.end() && !known->second.withdrawn) return true;
-  }
-  if (orphans_.contains(task.identity)) return std::nullopt;
-  return false;
+bool QueueOracle::IsWantedElsewhere(const Set& set, const Task& task) const {
+  const auto waits = [&](const auto& other) { return &other.second != &set && Counts(other.second, task.identity); };
+  return task.wanted_alone || task.listed_in.set.empty() || std::ranges::any_of(sets_, waits);
 }
 
 // The workload names one member at a time.
@@ -147,7 +185,7 @@ void QueueOracle::OnChangeMembers(const storage::v1::ChangeSetCommand& command,
     return expect(0, 0);
   }
   Task& task = tasks_.at(KeyOf(member.queue, member.id));
-  if (command.has_redrive() || !IsWantedElsewhere(set, task).value_or(outcome.spared() > 0)) {
+  if (command.has_redrive() || !IsWantedElsewhere(set, task)) {
     command.has_redrive() ? Revive(&task, 0) : Remove(&task);
     return expect(1, 0);
   }

@@ -34,7 +34,7 @@ void QueueOracle::Revive(Task* task, int64_t ready_from_us) {
   }
   task->suspect = false;
   task->member = Rejoin(task->died_in);
-  Relist(task);
+  Relist(task, task->died_in);
 }
 
 bool QueueOracle::Move(Task* task, const storage::v1::EnqueueCommand& to, int64_t delay_us) {
@@ -68,7 +68,8 @@ bool QueueOracle::Move(Task* task, const storage::v1::EnqueueCommand& to, int64_
   moved.member = Rejoin(task->died_in);
   moved.identity = std::exchange(task->identity, 0);
   moved.listed_in = task->listed_in;
-  Relist(&moved);
+  moved.wanted_alone = task->wanted_alone;
+  Relist(&moved, task->died_in);
   tasks_to_check_.emplace_back(name, kRedriven);
   Remove(task);
   tasks_.erase(KeyOf(task->queue, task->id));  // its id is free at once

@@ -99,15 +99,18 @@ void QueueOracle::OnChangeSet(const storage::v1::ChangeSetCommand& command, cons
     last_set_ = outcome.set().number();
     known = sets_.emplace(command.name(), Set{.number = last_set_, .definition = command.open()}).first;
     Set& set = known->second;
-    if (nested) set.opened_in = set.parent = AddMember(parent);
+    const bool listed = nested && sets_.at(parent).lists_members;
+    if (nested) set.opened_in = set.parent = listed ? Membership{parent, sets_.at(parent).number} : AddMember(parent);
     if (apply_version_ >= queue::kApplyVersionOfSetMembers) {
       set.lists_members = true;
       set.identity = ++identities_;
       set.require_success = command.open().require_success() || (nested && sets_.at(parent).require_success);
     }
-    if (nested && sets_.at(parent).lists_members) {
-      sets_.at(parent).listed[set.identity] = {.queue = command.open().follow_up().queue(),
-                                               .id = absl::StrCat(kFollowUpPrefix, command.name(), ":", set.number)};
+    if (listed) {
+      Enlist(&sets_.at(parent), set.identity,
+             {.queue = command.open().follow_up().queue(),
+              .id = absl::StrCat(kFollowUpPrefix, command.name(), ":", set.number),
+              .inner_set = command.name()});
     }
     KeepAlive(&set);
   }
@@ -198,12 +201,11 @@ void QueueOracle::Leave(Membership* member, uint64_t Set::*count) {
 
 void QueueOracle::ForgetSet(const std::string& name) {
   Set& set = sets_.at(name);
-  for (const auto& [identity, member] : set.listed) orphans_.insert(identity);
   if (const std::string outer = SetOf(set.parent); !outer.empty() && sets_.at(outer).lists_members) {
     Listed& member = sets_.at(outer).listed.at(set.identity);
-    member.state = storage::v1::MEMBER_STATE_CANCELLED;
+    const storage::v1::MemberState before = std::exchange(member.state, storage::v1::MEMBER_STATE_CANCELLED);
     set.holds_parent = false;
-    Recount(&sets_.at(outer), storage::v1::MEMBER_STATE_PENDING, member.state);
+    Recount(&sets_.at(outer), before, member.state);
   }
   Leave(&set.parent, &Set::failed);
   sets_.erase(name);
@@ -245,12 +247,16 @@ void QueueOracle::CountPurgedMembers() {
   }
 }
 
+bool QueueOracle::CanFinish(const Set& set) {
+  return set.closed && !set.finished && set.members + set.purged == 0 && !(set.require_success && set.failed > 0);
+}
+
 void QueueOracle::FinishSets() {
   CountPurgedMembers();
+  TellParents();
   std::vector<FollowUpRank> emptied;
   for (const auto& [name, set] : sets_) {
-    const bool has_failed = set.require_success && set.failed > 0;
-    if (set.closed && !set.finished && set.members + set.purged == 0 && !has_failed) emptied.push_back({.set = name});
+    if (CanFinish(set)) emptied.push_back({.set = name});
   }
   if (emptied.size() > 1) {
     const queue::MapTable table = replay_.After(commands_done_);
@@ -283,6 +289,7 @@ void QueueOracle::AddFollowUp(const std::string& name, Set* set) {
   task.member = std::exchange(set->parent, {});
   task.identity = set->identity;
   if (!SetOf(task.member).empty() && sets_.at(task.member.set).lists_members) task.listed_in = task.member;
+  if (!SetOf(task.member).empty() && sets_.at(task.member.set).finished) task.member = {};
   Announce(task, storage::v1::MEMBER_STATE_PENDING);
   if (set->holds_parent && !SetOf(set->opened_in).empty()) RestartTimer(&sets_.at(set->opened_in.set));
   ++sets_finished_;

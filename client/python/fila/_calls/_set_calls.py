@@ -37,12 +37,16 @@ def _name_of(which: AnySet) -> str:
     return _arguments.label("name", which)
 
 
-def members_request(which: AnySet, state: str) -> set_pb2.ListSetMembersRequest:
+def _name_to_read(which: Union[AnySet, OutboxSet]) -> str:
+    return which.name if isinstance(which, OutboxSet) else _name_of(which)
+
+
+def members_request(which: Union[AnySet, OutboxSet], state: str) -> set_pb2.ListSetMembersRequest:
     if which is None:  # the finished_set of a task that follows no set
         raise _arguments.wrong_type("name", "a set or its name", which)
     if _arguments.text("state", state) not in _FILTERS:
         raise _arguments.invalid("state", f"must be one of {', '.join(filter(None, _FILTERS))}", "MEMBER_STATE_INVALID")
-    return set_pb2.ListSetMembersRequest(name=_name_of(which), with_results=True, page_size=PAGE_MEMBERS,
+    return set_pb2.ListSetMembersRequest(name=_name_to_read(which), with_results=True, page_size=PAGE_MEMBERS,
                                          states=[f"SET_MEMBER_STATE_{each.upper()}" for each in _FILTERS[state]])
 
 
@@ -75,12 +79,17 @@ class SetCalls:
         return _set_of(response.set)
 
     def close(self, name: AnySet, accept_failures: bool, force: bool) -> Steps[TaskSet]:
-        response = yield from self._call(
-            set_pb2.CloseSetRequest(name=_name_of(name), accept_failures=bool(accept_failures), force=bool(force)))
+        request = set_pb2.CloseSetRequest(name=_name_of(name), accept_failures=bool(accept_failures), force=bool(force))
+        plain_name = name.name if isinstance(name, TaskSet) else request.name
+        # The node can't know of these rows if the set was also opened directly.
+        if not force and not accept_failures and _outbox_memory.sets.queues_of(plain_name):
+            raise _arguments.invalid("name", "this set was opened through an outbox, and a direct close could overtake "
+                                     "its rows; use fila.outbox.close_set, or force=True", "SET_FROM_OUTBOX")
+        response = yield from self._call(request)
         return _set_of(response.set)
 
-    def get(self, name: AnySet, timeout: Optional[float] = None) -> Steps[TaskSet]:
-        response = yield from self._call(set_pb2.GetSetRequest(name=_name_of(name)), timeout=timeout)
+    def get(self, name: Union[AnySet, OutboxSet], timeout: Optional[float] = None) -> Steps[TaskSet]:
+        response = yield from self._call(set_pb2.GetSetRequest(name=_name_to_read(name)), timeout=timeout)
         return _set_of(response.set)
 
     def list(self) -> Steps[List[TaskSet]]:
@@ -101,7 +110,7 @@ class SetCalls:
                 raise
 
     def wait(self, which: Union[AnySet, OutboxSet], timeout: Optional[Seconds]) -> Steps[TaskSet]:
-        name = which.name if isinstance(which, OutboxSet) else _name_of(which)
+        name = _name_to_read(which)
         may_be_a_row = bool(_outbox_memory.sets.queues_of(name))
         limit = WaitLimit(timeout, self._timeout)
         while True:

@@ -21,8 +21,12 @@ grpc::Status SetMemberReader::Read(const std::string& name, storage::v1::MemberQ
   if (read->set_gone()) return ToGrpcStatus(SetNotFound(name));
   for (const storage::v1::FoundMember& member : read->members()) {
     const std::string& queue = member.membership().task().queue();
-    if (const Refusal refusal = permit_.Check(queue)) {
+    if (Refusal refusal = permit_.Check(queue)) {
       permit_.LogDenied(queue);
+      // The caller may not know that queue's name.
+      refusal->message =
+          "The set has a member in a queue for which you lack this call's permission. The node's log names it.";
+      std::erase_if(refusal->metadata, [](const auto& entry) { return entry.first == "queue"; });
       return ToGrpcStatus(*refusal);
     }
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -282,13 +283,15 @@ void Enqueuer::AddKnownTask(CachedQueue* queue, const EnqueueView& command, uint
 }
 
 bool Enqueuer::Share(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task) {
-  if (task.set.empty() || entry_.version < kApplyVersionOfSetMembers) return false;
+  if (entry_.version < kApplyVersionOfSetMembers || (task.set.empty() && !queue->row.had_members)) return false;
   SetState set;
-  if (!FindSetToJoin(task.set, command.call, &set) || !set.lists_members()) return false;
+  if (!task.set.empty() && (!FindSetToJoin(task.set, command.call, &set) || !set.lists_members())) return false;
   TaskRow row;
   if (!FindTask(ledger_.table(), queue->row, task.task_id, &key_, &row_bytes_, &row)) return false;
   if (StateOf(row) == storage::v1::TASK_STATE_CANCELLED) return false;
-  if (!states_.memberships().Share(&set, {*queue, task.task_id, &row})) return true;
+  const bool changed = task.set.empty() ? row.listed_in != 0 && !std::exchange(row.wanted_alone, true)
+                                        : states_.memberships().Share(&set, {*queue, task.task_id, &row});
+  if (!changed) return true;
   queues_.Touch(queue);
   queue->row.had_members = true;
   states_.Rewrite(*queue, task.task_id, row);

@@ -89,7 +89,7 @@ class Enqueuer {
   // Answers for a task whose id stays with `first`.
   void AddKnownTask(CachedQueue* queue, const EnqueueView& command, uint32_t position, const IdUse& use,
                     const TaskRow& first, storage::v1::EnqueueOutcome* outcome);
-  // Makes the task that has this one's id a member of its set. Returns false if that set shares no tasks.
+  // Notes that this one's set, or a plain call, wants the task that has its id. False if that set shares no tasks.
   bool Share(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task);
   // Lets the dead letter `row` run again, with the task's times. If its `set` has only counts, it joins that.
   void Redrive(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, storage::v1::SetState* set,

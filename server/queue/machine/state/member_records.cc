@@ -9,9 +9,16 @@
 namespace fila::queue {
 namespace {
 
-// One step of a sweep, about 600 members.
+// One step of a sweep, about 500 members.
 constexpr Work kMemberSweepBudget = {.rows = 4000, .bytes = uint64_t{2} << 20};
 constexpr size_t kMembersOfSweepScan = 128;
+
+std::string_view EndedMemberKey(uint64_t set, const storage::v1::StoredMembership& membership, std::string* key) {
+  const bool is_set = !membership.inner_set().empty();
+  SetNumberKey(RowKind::kEndedMember, set, key);
+  RowWriter(key).String(is_set ? std::string_view() : membership.task().queue());
+  return key->append(is_set ? membership.inner_set() : membership.task().task_id());
+}
 
 }  // namespace
 
@@ -43,6 +50,25 @@ void MemberRecords::Release(uint64_t set, uint64_t member, storage::v1::StoredMe
   ledger_.Delete(NameKey(RowKind::kMemberId, task.queue_number(), task.task_id(), &key_));
 }
 
+void MemberRecords::NoteEnd(uint64_t set, uint64_t member, const storage::v1::StoredMembership& membership) {
+  // Only a deleted queue's tasks, which are cancelled, can end after a newer one with their id.
+  const bool is_cancelled = membership.task().state() == storage::v1::MEMBER_STATE_CANCELLED;
+  if (is_cancelled && FindEndedNamesake(set, membership) > member) return;
+  value_.clear();
+  RowWriter(&value_).Varint(member);
+  ledger_.Put(EndedMemberKey(set, membership, &key_), value_);
+}
+
+uint64_t MemberRecords::FindEndedNamesake(uint64_t set, const storage::v1::StoredMembership& membership) {
+  return ledger_.Get(EndedMemberKey(set, membership, &key_), &value_) ? RowReader(value_).Varint() : 0;
+}
+
+void MemberRecords::Delete(uint64_t set, uint64_t member, storage::v1::StoredMembership* membership) {
+  Release(set, member, membership);
+  if (HasEnded(membership->task())) ledger_.Delete(EndedMemberKey(set, *membership, &key_));
+  ledger_.Delete(PairKey(RowKind::kMember, set, member, &key_));
+}
+
 void MemberRecords::Sweep() {
   const Work until = ledger_.work() + kMemberSweepBudget;
   while (meta_.set_sweeps > 0 && !ledger_.work().Reaches(until)) {
@@ -56,8 +82,7 @@ uint64_t MemberRecords::SweepSet(uint64_t set, uint64_t from, const Work& until)
   std::vector<storage::v1::FoundMember> members = FindMembers(ledger_.table(), set, from, kMembersOfSweepScan);
   for (storage::v1::FoundMember& member : members) {
     if (ledger_.work().Reaches(until)) return member.number();
-    Release(set, member.number(), member.mutable_membership());
-    ledger_.Delete(PairKey(RowKind::kMember, set, member.number(), &key_));
+    Delete(set, member.number(), member.mutable_membership());
   }
   return members.size() < kMembersOfSweepScan ? 0 : members.back().number() + 1;
 }

@@ -1,5 +1,6 @@
 // Owns what sets keep of a task beyond its own rows (docs/internals/task-rules.md, Sets): its record, which has its
-// result, and the row that leads there from its id. It also deletes the members of sets that are gone.
+// result, and the rows that lead from its id to that and to its memberships. It also deletes the members of sets that
+// are gone.
 //
 // Invariant: a record's `holders` is the number of memberships with `holds_record`.
 #ifndef FILA_SERVER_QUEUE_MACHINE_STATE_MEMBER_RECORDS_H_
@@ -30,6 +31,12 @@ class MemberRecords {
   void ForgetId(uint32_t queue, std::string_view task_id);
   // Ends the membership's hold on the record, and its sharing. The caller stores or deletes it.
   void Release(uint64_t set, uint64_t member, storage::v1::StoredMembership* membership);
+  // A set's ended members can be found by their queue and id. Of several, the newest counts.
+  void NoteEnd(uint64_t set, uint64_t member, const storage::v1::StoredMembership& membership);
+  // 0 if there is none.
+  uint64_t FindEndedNamesake(uint64_t set, const storage::v1::StoredMembership& membership);
+  // Releases the membership, and deletes its rows.
+  void Delete(uint64_t set, uint64_t member, storage::v1::StoredMembership* membership);
   // Deletes some members of the sets that are gone.
   void Sweep();
 

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/common/tasks/set_states.h"
 #include "server/queue/rows/sets/set_rows.h"
 
 namespace fila::queue {
@@ -15,8 +16,10 @@ using storage::v1::MemberTask;
 using storage::v1::SetState;
 using storage::v1::StoredMembership;
 
-// What one step reads of records, which have the results.
-constexpr uint64_t kNewsBytesMax = uint64_t{2} << 20;
+// One step through the news. Records have the results, so bytes matter.
+constexpr Work kNewsBudget = {.rows = 8000, .bytes = uint64_t{2} << 20};
+// A cancel asks this many of the sets that share a task. If there are more, it spares the task.
+constexpr size_t kSharersAskedMax = 8;
 
 MemberTask DescribeMember(const Memberships::Task& task, MemberState state) {
   MemberTask described;
@@ -50,7 +53,7 @@ void Memberships::Join(SetState* set, const Task& task) {
   task.row->listed_in = set->number();
   StoredMembership membership;
   *membership.mutable_task() = DescribeMember(task, storage::v1::MEMBER_STATE_PENDING);
-  Enter(set, task.row->member, membership);
+  sets_.AddMember(set, task.row->member, membership);
 }
 
 void Memberships::FollowUp(const SetState& set, const Task& task) {
@@ -60,11 +63,14 @@ void Memberships::FollowUp(const SetState& set, const Task& task) {
   task.row->ends_set = true;
   SetState parent;
   if (sets_.FindByNumber(set.parent_number(), &parent) && parent.lists_members()) task.row->listed_in = parent.number();
+  if (parent.finished()) task.row->member_of = 0;  // while this set had failed
   Announce(task, storage::v1::MEMBER_STATE_PENDING);
 }
 
 void Memberships::TakeOver(const TaskRow& dead, const Task& task) {
   task.row->failed_in = dead.failed_in;
+  task.row->died_in = dead.died_in;
+  task.row->wanted_alone = dead.wanted_alone;
   task.row->member = dead.member;
   task.row->listed_in = dead.listed_in;
   task.row->shared = dead.shared;
@@ -87,32 +93,19 @@ bool Memberships::Share(SetState* set, const Task& task) {
   record.set_holders(record.holders() + 1);
   records_.Put(row.member, record);
 
-  if (was_member) sets_.DropMember(set, row.member, membership.task().state());
+  if (was_member) sets_.DropMember(set, row.member, membership);
   *membership.mutable_task() = record.task();
   membership.set_withdrawn(false);
   membership.set_holds_record(true);
   membership.set_shares(row.state != TaskState::kEnded);
-  Enter(set, row.member, membership);
+  sets_.AddMember(set, row.member, membership);
   if (!membership.shares()) return !had_number;
   ledger_.Put(PairKey(RowKind::kSharer, row.member, set->number(), &key_), "");
   // So its worker sees a set, and can add the tasks that it needs to that.
-  const bool adopts = row.member_of == 0 && row.state != TaskState::kDead;
+  SetState shown;
+  const bool adopts = row.state != TaskState::kDead && (!sets_.FindByNumber(row.member_of, &shown) || shown.finished());
   if (adopts) row.member_of = set->number();
   return !std::exchange(row.shared, true) || adopts;
-}
-
-// Otherwise nothing could mend a set that requires success, once a member was cancelled or its dead letter dropped.
-void Memberships::Enter(SetState* set, uint64_t member, const StoredMembership& membership) {
-  const MemberTask& task = membership.task();
-  const uint64_t earlier =
-      set->failed() == 0 ? 0 : FindEndedMember(ledger_.table(), task.queue_number(), task.task_id());
-  StoredMembership old;
-  if (earlier != 0 && FindMembership(ledger_.table(), set->number(), earlier, &old) &&
-      old.task().state() == storage::v1::MEMBER_STATE_CANCELLED && !old.withdrawn()) {
-    records_.Release(set->number(), earlier, &old);
-    sets_.DropMember(set, earlier, old.task().state());
-  }
-  sets_.PutMember(set, member, membership, storage::v1::MEMBER_STATE_UNSPECIFIED);
 }
 
 void Memberships::Die(const Task& task) {
@@ -126,11 +119,14 @@ void Memberships::Die(const Task& task) {
 
 void Memberships::Revive(const Task& task) {
   TaskRow& row = *task.row;
-  row.died_in = 0;
+  const uint64_t died_in = std::exchange(row.died_in, 0);
   const uint64_t failed_in = std::exchange(row.failed_in, 0);
   if (row.member_of == 0) row.member_of = sets_.Rejoin(failed_in);
-  if (entry_.Planted(PlantedBug::kRedrivenNotCounted)) return;
-  if (Announce(task, storage::v1::MEMBER_STATE_PENDING) && row.member_of == 0) row.member_of = row.listed_in;
+  if (row.member == 0 || entry_.Planted(PlantedBug::kRedrivenNotCounted)) return;
+  Announce(task, storage::v1::MEMBER_STATE_PENDING);
+  for (const uint64_t set : {row.listed_in, died_in}) {
+    if (row.member_of == 0 && IsCountedBy(set, row.member)) row.member_of = set;
+  }
 }
 
 void Memberships::End(const Task& task, LeaseEnd end) {
@@ -142,25 +138,24 @@ void Memberships::End(const Task& task, LeaseEnd end) {
   if (row.ends_set) sets_.NoteEndOfFollowUp(row.member);
   // It keeps its number, so that a set recognises it in a duplicate.
   row.listed_in = 0;
-  row.shared = row.ends_set = false;
+  row.shared = row.wanted_alone = row.ends_set = false;
 }
 
 void Memberships::LetGo(TaskRow* row) {
   row->member = row->listed_in = 0;
-  row->shared = row->ends_set = false;
+  row->shared = row->wanted_alone = row->ends_set = false;
 }
 
-bool Memberships::Announce(const Task& task, MemberState state) {
+void Memberships::Announce(const Task& task, MemberState state) {
   const TaskRow& row = *task.row;
-  if (row.member == 0) return false;
+  if (row.member == 0) return;
   MemberRecord record;
   if (row.shared) FindMemberRecord(ledger_.table(), row.member, &record);
   *record.mutable_task() = DescribeMember(task, state);
   const bool ended = HasEnded(record.task());
   SetState own;
   StoredMembership membership;
-  const bool listens = FindListening(row.listed_in, row.member, &own, &membership);
-  if (listens) {
+  if (FindListening(row.listed_in, row.member, &own, &membership)) {
     if (ended && !membership.holds_record()) record.set_holders(record.holders() + 1);
     if (ended) membership.set_holds_record(true);
     Tell(&own, row.member, &membership, record.task());
@@ -172,19 +167,12 @@ bool Memberships::Announce(const Task& task, MemberState state) {
   } else if (ended) {
     records_.ForgetId(task.queue.row.number, task.id);
   }
-  return listens && !own.finished();
 }
 
 void Memberships::TellSharers(const SetChore& news, const MemberTask& task) {
   size_t& left = SharersLeft();
   if (left == 0) return PutSetChore(RowKind::kMemberNews, news, &meta_.member_news, &ledger_);
-  std::vector<uint64_t> sharers;
-  std::string last;
-  PairKey(RowKind::kSharer, news.number, kNoSequence, &last);
-  ledger_.Scan(PairKey(RowKind::kSharer, news.number, news.from, &key_), last, [&](std::string_view key, auto) {
-    sharers.push_back(RowReader(key.substr(key.size() - sizeof(uint64_t))).BigEndian64());
-    return sharers.size() <= left;
-  });
+  std::vector<uint64_t> sharers = FindSharers(news.number, news.from, left + 1);
   if (sharers.size() > left) {
     PutSetChore(RowKind::kMemberNews, {.number = news.number, .from = sharers.back()}, &meta_.member_news, &ledger_);
     sharers.pop_back();
@@ -195,6 +183,36 @@ void Memberships::TellSharers(const SetChore& news, const MemberTask& task) {
   for (const uint64_t sharer : sharers) {
     if (FindListening(sharer, news.number, &set, &membership)) Tell(&set, news.number, &membership, task);
   }
+}
+
+std::vector<uint64_t> Memberships::FindSharers(uint64_t member, uint64_t from, size_t sets_max) {
+  std::vector<uint64_t> sharers;
+  std::string last;
+  PairKey(RowKind::kSharer, member, kNoSequence, &last);
+  ledger_.Scan(PairKey(RowKind::kSharer, member, from, &key_), last, [&](std::string_view key, auto) {
+    sharers.push_back(RowReader(key.substr(key.size() - sizeof(uint64_t))).BigEndian64());
+    return sharers.size() < sets_max;
+  });
+  return sharers;
+}
+
+void Memberships::TellParent(const SetState& set) {
+  SetState parent;
+  StoredMembership membership;
+  if (set.finished() || !FindListening(set.parent_number(), set.number(), &parent, &membership)) return;
+  MemberTask task;
+  task.set_state(HasFailed(set) ? storage::v1::MEMBER_STATE_DEAD : storage::v1::MEMBER_STATE_PENDING);
+  if (task.state() == membership.task().state()) return;
+  if (SharersLeft() == 0)
+    return PutSetChore(RowKind::kMemberNews, {.number = set.number()}, &meta_.member_news, &ledger_);
+  --SharersLeft();
+  Tell(&parent, set.number(), &membership, task);
+}
+
+bool Memberships::IsCountedBy(uint64_t set, uint64_t member) {
+  SetState state;
+  StoredMembership membership;
+  return FindListening(set, member, &state, &membership) && !state.finished();
 }
 
 bool Memberships::FindListening(uint64_t number, uint64_t member, SetState* set, StoredMembership* membership) {
@@ -213,14 +231,13 @@ size_t& Memberships::SharersLeft() {
   return sharers_left_;
 }
 
-bool Memberships::IsWantedElsewhere(uint64_t set, const StoredMembership& membership, const TaskRow& row) const {
-  MemberRecord record;
-  if (row.shared) FindMemberRecord(ledger_.table(), row.member, &record);
-  if (record.holders() > (membership.holds_record() ? 1U : 0U)) return true;
-  if (row.listed_in == set) return false;
-  // Without a row there, it came from a plain call or an older set, or its set was deleted and has left it to run.
-  StoredMembership own;
-  return !FindMembership(ledger_.table(), row.listed_in, row.member, &own) || !own.withdrawn();
+bool Memberships::IsWantedElsewhere(uint64_t set, const TaskRow& row) {
+  // Without a set of its own, it came from a plain call, or from a set that has only counts.
+  if (row.wanted_alone || row.listed_in == 0) return true;
+  std::vector<uint64_t> sets = row.shared ? FindSharers(row.member, 0, kSharersAskedMax + 1) : std::vector<uint64_t>();
+  if (sets.size() > kSharersAskedMax) return true;
+  sets.push_back(row.listed_in);
+  return std::ranges::any_of(sets, [&](uint64_t other) { return other != set && IsCountedBy(other, row.member); });
 }
 
 void Memberships::Withdraw(SetState* set, StoredMembership* membership, TaskRow* row) {
@@ -233,9 +250,13 @@ void Memberships::Withdraw(SetState* set, StoredMembership* membership, TaskRow*
 }
 
 void Memberships::Step() {
-  const uint64_t bytes_until = ledger_.work().bytes + kNewsBytesMax;
-  while (meta_.member_news > 0 && SharersLeft() > 0 && ledger_.work().bytes < bytes_until) {
+  const Work until = ledger_.work() + kNewsBudget;
+  while (meta_.member_news > 0 && SharersLeft() > 0 && !ledger_.work().Reaches(until)) {
     const SetChore news = TakeSetChore(RowKind::kMemberNews, &meta_.member_news, &ledger_);
+    if (SetState inner; sets_.FindByNumber(news.number, &inner) && !inner.finished()) {
+      TellParent(inner);
+      continue;
+    }
     MemberRecord record;  // without one, no set shares the task any more
     FindMemberRecord(ledger_.table(), news.number, &record);
     TellSharers(news, record.task());

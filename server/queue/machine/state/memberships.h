@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "fila/storage/v1/set.pb.h"
 #include "server/queue/machine/state/applied_entry.h"
@@ -21,7 +22,8 @@
 
 namespace fila::queue {
 
-// How many sets one entry tells about the tasks that they share. Each can finish because of it.
+// How many sets one entry tells about the tasks that they share, or about their inner sets.
+// Each can finish because of it.
 inline constexpr size_t kSharersPerEntryMax = 500;
 
 // The functions change the task's row, and leave it to the caller to store it. Not thread-safe.
@@ -34,7 +36,7 @@ class Memberships {
   };
 
   Memberships(const AppliedEntry& entry, Ledger& ledger, MetaRow& meta, SetBook& sets)
-      : entry_(entry), ledger_(ledger), meta_(meta), sets_(sets), records_(ledger, meta) {}
+      : entry_(entry), ledger_(ledger), meta_(meta), sets_(sets), records_(sets.records()) {}
 
   // For a new task. It is a member of the set, or the set's follow-up, or it was `dead` in another queue.
   void Join(storage::v1::SetState* set, const Task& task);
@@ -50,8 +52,11 @@ class Memberships {
   // Call this for the row that TakeOver has copied, before it ends.
   static void LetGo(TaskRow* row);
 
-  // Whether anybody but this set has added the unfinished task, and still wants it.
-  bool IsWantedElsewhere(uint64_t set, const storage::v1::StoredMembership& membership, const TaskRow& row) const;
+  // An unfinished set is dead in its parent while it has failed, and pending otherwise.
+  void TellParent(const storage::v1::SetState& set);
+
+  // Whether a plain call has added the unfinished task too, or another set waits for it.
+  bool IsWantedElsewhere(uint64_t set, const TaskRow& row);
   // The set counts the task as cancelled, and hears no more of it.
   void Withdraw(storage::v1::SetState* set, storage::v1::StoredMembership* membership, TaskRow* row);
 
@@ -59,10 +64,10 @@ class Memberships {
   void Step();
 
  private:
-  // Adds a member, in place of a cancelled one with the same id.
-  void Enter(storage::v1::SetState* set, uint64_t member, const storage::v1::StoredMembership& membership);
-  // Returns whether the task's own set still counts it.
-  bool Announce(const Task& task, storage::v1::MemberState state);
+  void Announce(const Task& task, storage::v1::MemberState state);
+  // Whether the set is unfinished, and has this member.
+  bool IsCountedBy(uint64_t set, uint64_t member);
+  std::vector<uint64_t> FindSharers(uint64_t member, uint64_t from, size_t sets_max);
   // Tells the sets that share a task, from the number `news.from` on.
   void TellSharers(const SetChore& news, const storage::v1::MemberTask& task);
   bool FindListening(uint64_t number, uint64_t member, storage::v1::SetState* set,
@@ -76,7 +81,7 @@ class Memberships {
   Ledger& ledger_;
   MetaRow& meta_;
   SetBook& sets_;
-  MemberRecords records_;
+  MemberRecords& records_;
   LogIndex counted_entry_ = 0;
   size_t sharers_left_ = 0;
   std::string key_;

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/invariant.h"
+#include "server/common/tasks/set_states.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/enqueue_parser.h"
@@ -79,12 +80,13 @@ void SetBook::ReleaseParent(SetState* set) {
 
 void SetBook::Recount(SetState* set, MemberState before, MemberState after) {
   if (set->finished()) return;  // its follow-up task has been told the counts
+  const bool had_failed = HasFailed(*set);
   AddToCount(before, -1, set);
   AddToCount(after, 1, set);
   NoteActivity(entry_.now_us, set);
   HoldParent(set);
   Put(*set);
-  if (set->pending() == 0 && (set->closed() || entry_.Planted(PlantedBug::kFollowUpTooEarly))) {
+  if (had_failed || (set->pending() == 0 && (set->closed() || entry_.Planted(PlantedBug::kFollowUpTooEarly)))) {
     emptied_.push_back(set->name());
   }
 }
@@ -92,12 +94,23 @@ void SetBook::Recount(SetState* set, MemberState before, MemberState after) {
 void SetBook::PutMember(SetState* set, uint64_t member, const StoredMembership& membership, MemberState before) {
   std::ignore = membership.SerializeToString(&value_);
   ledger_.Put(PairKey(RowKind::kMember, set->number(), member, &key_), value_);
-  if (membership.task().state() != before) Recount(set, before, membership.task().state());
+  if (membership.task().state() == before) return;
+  if (HasEnded(membership.task()) && !set->finished()) records_.NoteEnd(set->number(), member, membership);
+  Recount(set, before, membership.task().state());
 }
 
-void SetBook::DropMember(SetState* set, uint64_t member, MemberState before) {
-  ledger_.Delete(PairKey(RowKind::kMember, set->number(), member, &key_));
-  Recount(set, before, storage::v1::MEMBER_STATE_UNSPECIFIED);
+// Otherwise a fan-out that runs again after the dedup window would have each result twice. And nothing could mend a set
+// that requires success, once a member was cancelled or its dead letter dropped.
+void SetBook::AddMember(SetState* set, uint64_t member, const StoredMembership& membership) {
+  const uint64_t earlier = set->done() + set->failed() == 0 ? 0 : records_.FindEndedNamesake(set->number(), membership);
+  StoredMembership old;
+  if (earlier != 0 && FindMembership(ledger_.table(), set->number(), earlier, &old)) DropMember(set, earlier, old);
+  PutMember(set, member, membership, storage::v1::MEMBER_STATE_UNSPECIFIED);
+}
+
+void SetBook::DropMember(SetState* set, uint64_t member, StoredMembership membership) {
+  records_.Delete(set->number(), member, &membership);
+  Recount(set, membership.task().state(), storage::v1::MEMBER_STATE_UNSPECIFIED);
 }
 
 uint64_t SetBook::Join(SetState* set) {
@@ -242,7 +255,7 @@ void SetBook::JoinParent(SetState* set, SetState* parent) {
   membership.mutable_task()->set_state(storage::v1::MEMBER_STATE_PENDING);
   membership.mutable_task()->set_queue(set->queue());
   membership.mutable_task()->set_task_id(set->task_id());
-  PutMember(parent, set->number(), membership, storage::v1::MEMBER_STATE_UNSPECIFIED);
+  AddMember(parent, set->number(), membership);
 }
 
 void SetBook::FailInParent(const SetState& set) {
@@ -253,8 +266,9 @@ void SetBook::FailInParent(const SetState& set) {
   }
   SetState parent;
   if (!FindByNumber(set.parent_number(), &parent)) return;
+  const MemberState before = membership.task().state();
   membership.mutable_task()->set_state(storage::v1::MEMBER_STATE_CANCELLED);
-  PutMember(&parent, set.number(), membership, storage::v1::MEMBER_STATE_PENDING);
+  PutMember(&parent, set.number(), membership, before);
 }
 
 void SetBook::Close(SetState* set) {

@@ -2,7 +2,7 @@
 // task_set.cc, and memberships.h tells them what happens to their tasks.
 //
 // A set inside another is a member of it from the moment it is opened, and hands that on to its follow-up task. The
-// outer set must exist first, so there are no cycles. Finishing a set ends no member, so nothing cascades.
+// outer set must exist first, so there are no cycles. It is dead there while it has failed.
 // The outer set is not abandoned before the inner one has finished or is gone.
 //
 // One small command can finish a thousand sets. So the content of a follow-up task is written when its set is opened,
@@ -19,6 +19,7 @@
 
 #include "fila/storage/v1/command.pb.h"
 #include "server/queue/machine/state/applied_entry.h"
+#include "server/queue/machine/state/member_records.h"
 
 namespace fila::queue {
 
@@ -30,7 +31,10 @@ inline constexpr std::array<std::string_view, 3> kSetHeaders = {"fila-set", "fil
 // Where a function takes the number of a set, that can be 0, or the set can be gone. Not thread-safe.
 class SetBook {
  public:
-  SetBook(const AppliedEntry& entry, Ledger& ledger, MetaRow& meta) : entry_(entry), ledger_(ledger), meta_(meta) {}
+  SetBook(const AppliedEntry& entry, Ledger& ledger, MetaRow& meta)
+      : entry_(entry), ledger_(ledger), meta_(meta), records_(ledger, meta) {}
+
+  MemberRecords& records() { return records_; }
 
   bool Find(std::string_view name, storage::v1::SetState* set);
   bool FindByNumber(uint64_t number, storage::v1::SetState* set);
@@ -51,10 +55,14 @@ class SetBook {
   // Forgets the set if its time has come.
   void Look(std::string_view name);
 
-  // Stores a member of a set that lists them, and changes the counts. `before`: its state as the set last knew it.
+  // The next three are for sets that list their members. They change the counts, and store the set.
+  //
+  // A new member takes the place of one with the same id that has ended.
+  void AddMember(storage::v1::SetState* set, uint64_t member, const storage::v1::StoredMembership& membership);
+  // `before`: its state as the set last knew it.
   void PutMember(storage::v1::SetState* set, uint64_t member, const storage::v1::StoredMembership& membership,
                  storage::v1::MemberState before);
-  void DropMember(storage::v1::SetState* set, uint64_t member, storage::v1::MemberState before);
+  void DropMember(storage::v1::SetState* set, uint64_t member, storage::v1::StoredMembership membership);
 
   // The next three are for the sets of older versions, which have only counts. Leave and Rejoin ignore other sets.
   //
@@ -64,7 +72,8 @@ class SetBook {
   bool Leave(uint64_t number, LeaseEnd end);
   // Counts a failed member as pending again. Returns the set's number, or 0 if it no longer waits.
   uint64_t Rejoin(uint64_t number);
-  // The closed sets whose last member has left since the last call.
+  // The closed sets whose last member has left since the last call, and those that had failed and go on.
+  bool has_emptied() const { return !emptied_.empty(); }
   std::vector<std::string> TakeEmptied() { return std::exchange(emptied_, {}); }
 
  private:
@@ -86,6 +95,7 @@ class SetBook {
   const AppliedEntry& entry_;
   Ledger& ledger_;
   MetaRow& meta_;
+  MemberRecords records_;
   std::vector<std::string> emptied_;
   std::string key_;
   std::string value_;

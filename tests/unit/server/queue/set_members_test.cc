@@ -236,6 +236,11 @@ TEST_F(SetMembersTest, InnerSetsInheritTheNeedForSuccessAndFailuresCanBeAccepted
   Run({OpenStrict("outer"), OpenInside("s", "outer"), Join({"a"})});
   Run({Close(), Close("outer")});
   Reject();
+  EXPECT_TRUE(HasFailed(Read("outer")));
+  EXPECT_THAT(Listed("outer"), ElementsAre("s dead"));
+  Run({RedriveAll()});
+  EXPECT_THAT(Members("outer"), ElementsAre(1, 0, 0));
+  Reject();
   EXPECT_EQ(FollowUps(), 0U);
   Command accept = Close();
   accept.mutable_change_set()->set_accept_failures(true);
@@ -243,6 +248,64 @@ TEST_F(SetMembersTest, InnerSetsInheritTheNeedForSuccessAndFailuresCanBeAccepted
   Finish("inner", "after");
   EXPECT_THAT(Listed("outer"), ElementsAre("s=inner"));
   EXPECT_EQ(FollowUps(), 2U);
+}
+
+TEST_F(SetMembersTest, AFailureClimbsALongChainOfSetsInSeveralEntries) {
+  constexpr size_t kSets = kSharersPerEntryMax + 10;
+  Run({OpenStrict("0")});
+  for (size_t i = 1; i < kSets; ++i)
+    Run({OpenInside(std::to_string(i), std::to_string(i - 1)), Close(std::to_string(i - 1))});
+  const std::string last = std::to_string(kSets - 1);
+  Run({Join({"a"}, "q", last), Close(last)});
+  Reject();
+  EXPECT_FALSE(HasFailed(Read("0")));
+  Restart();
+  Idle(kSecondUs);
+  EXPECT_TRUE(HasFailed(Read("0")));
+}
+
+TEST_F(SetMembersTest, WorkThatIsAddedAgainReplacesTheMemberThatHasEnded) {
+  Command remove;
+  remove.mutable_delete_queue()->set_queue("gone");
+  remove.mutable_delete_queue()->set_force(true);
+  Run({OpenStrict(), Join({"done"}), Join({"lost"}, "gone"), OpenInside("t", "s")});
+  remove.mutable_delete_queue()->set_number(Counts("gone").number);
+  Finish("1");
+  Run({remove, Remove("t")});
+  Idle(kWindowUs + kSecondUs);
+  EXPECT_THAT(Members(), ElementsAre(0, 1, 2));
+  Run({Join({"done"}), Join({"lost"}, "gone"), OpenInside("t", "s")});
+  Finish("2");
+  EXPECT_THAT(Listed(), ElementsAre("done=2", "lost pending", "t pending"));
+  EXPECT_THAT(Members(), ElementsAre(2, 1, 0));
+}
+
+TEST_F(SetMembersTest, EachSetThatSharedACancelledTaskCanBeMended) {
+  Run({OpenStrict(), OpenStrict("t"), Join({"a"}), Join({"a"}, "q", "t"), Purge(), JoinAnew("a")});
+  Finish("again");
+  Run({JoinAnew("a", "t")});
+  EXPECT_THAT(Listed("t"), ElementsAre("a=again"));
+}
+
+TEST_F(SetMembersTest, ASetThatAReplacementEmptiesFinishesInTheSameEntry) {
+  Command keyed = Enqueue({"old"}, "after");
+  keyed.mutable_enqueue()->mutable_tasks(0)->set_replace_key("k");
+  Command replaces = Open("t");
+  FollowUpOf(&replaces)->set_replace_key("k");
+  Run({keyed, Open(), Join({"old"}, "after"), replaces, Join({"a"}, "q", "t")});
+  Run({Close(), Close("t")});
+  Finish("");
+  EXPECT_TRUE(Read().finished());
+}
+
+TEST_F(SetMembersTest, ATaskWhoseSetIsGoneBelongsToTheNextOneThatAddsIt) {
+  Run({Open(), Join({"a", "b"})});
+  Run({Remove(), Open(), Join({"a", "b"})});
+  Reject();
+  Run({RedriveAll()});
+  EXPECT_EQ(TakeOne().set(), "s");
+  Run({Enqueue({"b"})});
+  EXPECT_THAT(Cancel("s"), ElementsAre(1, 1)) << "a plain call wants b too";
 }
 
 TEST_F(SetMembersTest, AFinishedSetKeepsItsCountsButListsWhatARedriveHasMended) {
