@@ -20,7 +20,7 @@ CODE = r"(?:grpc::)?StatusCode::(?P<code>\w+)"
 FORMS = {rf"\.code = {CODE},\s+\.reason = {REASON}": "",
          rf"\b(?:BadField|CheckName)\([^;{{]*?{REASON}": "INVALID_ARGUMENT",
          rf"\.needs = \{{[^}}]*{REASON}": "INVALID_ARGUMENT",
-         rf"WARNING_KIND_\w+:\s+return make\(\s*{REASON}": "OK",
+         rf"\bMakeWarning\(\s*{REASON}": "OK",
          rf'CONFIGURATION_STATUS_\w+,\s+{REASON},(?:\s+"[^"]*")+(?:,\s+{CODE})?': "FAILED_PRECONDITION"}
 # So that a new way can't hide a reason, every other string in capitals in these folders counts as one too.
 FOLDERS = [f"server/frontend/{name}" for name in ("grpc", "http/api", "legacy_json", "shared/requests")]
