@@ -95,7 +95,7 @@ absl::Status Database::ConnectTo(const char* kind_of_server) {
   // The target overrides what comes before it. Without a limit, libpq waits minutes for a host that is gone.
   const char* const keys[] = {
       "fallback_application_name", "connect_timeout", "target_session_attrs", "dbname", "client_encoding", nullptr};
-  const char* const values[] = {use_ == Use::kRelay ? "fila outbox" : "fila outbox status",
+  const char* const values[] = {use_ == Use::kRelay ? kStartingRelayName : "fila outbox status",
                                 EnvironmentVariable("PGCONNECT_TIMEOUT").empty() ? "5" : "",
                                 kind_of_server,
                                 target_.c_str(),

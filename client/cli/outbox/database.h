@@ -20,6 +20,9 @@ struct pg_result;
 
 namespace fila::cli {
 
+// A relay's application_name until it knows that it can work, unless the user has chosen one.
+inline constexpr char kStartingRelayName[] = "fila outbox (starting)";
+
 struct LibpqDeleter {
   void operator()(pg_conn* connection) const;
   void operator()(pg_result* result) const;

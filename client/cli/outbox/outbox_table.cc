@@ -33,6 +33,11 @@ SELECT set_config('statement_timeout', '$0', true), set_config('idle_in_transact
        set_config('enable_sort', 'off', true), set_config('jit', 'off', true),
        set_config('row_security', 'off', true);)";
 
+// Other users see only a session's name. PgBouncer keeps that for each client.
+constexpr char kEndOpeningSql[] = R"(
+SELECT set_config('application_name', 'fila outbox', false) WHERE current_setting('application_name') = '$0';
+COMMIT)";
+
 // Jumps from queue to queue in the index, so a backlog costs nothing. After the last queue comes NULL.
 constexpr char kFindQueuesSql[] = R"(
 WITH RECURSIVE found(name) AS (
@@ -111,12 +116,17 @@ WHERE id <= $2 AND may_change_set
   AND (error IS NULL OR CASE WHEN options->>'open_set' IS NULL THEN starts_with(error, '$4') ELSE NOT $5 END)
 ORDER BY id)";
 
+// Ids say nothing about the order of commits, or even of one statement's rows. So this reads the whole table.
 constexpr char kHoldersSql[] = R"(
 WITH closes AS MATERIALIZED (SELECT jsonb_object(ARRAY[$1]) AS ids),
-     ends AS MATERIALIZED (SELECT jsonb_object(ARRAY[$2]))
-SELECT options->>'set', max(id), max(id) FILTER (WHERE error IS NOT NULL) FROM $0 AS own
-WHERE id < $3 AND id < ((TABLE closes)->>(options->>'set'))::bigint
-  AND (error IS NULL OR id > ((TABLE ends)->>(options->>'set'))::bigint AND $4)
+     ends AS MATERIALIZED (SELECT jsonb_object(ARRAY[$2])),
+     last_closes AS MATERIALIZED (SELECT jsonb_object(ARRAY[$3]))
+SELECT name, max(id), max(id) FILTER (WHERE error IS NOT NULL) FROM (
+  SELECT options->>'set' AS name, id, error FROM $0 AS own
+  UNION ALL
+  SELECT options->>'open_set', id, error FROM $0 AS own WHERE may_change_set AND error IS NULL) AS named
+WHERE (TABLE closes) ? name AND (error IS NULL OR id > ((TABLE ends)->>name)::bigint AND $4 AND NOT (
+  starts_with(error, '$5') AND id BETWEEN ((TABLE closes)->>name)::bigint AND ((TABLE last_closes)->>name)::bigint))
 GROUP BY 1)";
 
 // Does to the rows what a read does: to a thousand at once, and to each of them if that fails. It stops after a second.
@@ -182,19 +192,22 @@ absl::Status OutboxTable::Inspect() {
   if (shape->read_only) return database_.Close("the server is a standby or read-only");
   if (shape->oid != shape_.oid) resisting_.clear();
   shape_ = *std::move(shape);
-  database_.Sign(absl::StrCat("/* fila outbox *//* ", shape_.oid, " */"));
   next_inspection_ = SinceBoot() + kInspectionPause;
   return absl::OkStatus();
 }
 
+void OutboxTable::Sign() { database_.Sign(absl::StrCat("/* fila outbox *//* ", shape_.oid, " */")); }
+
 absl::Status OutboxTable::Open(const std::vector<RowFate>& fates) {
   locked_ = false;
+  database_.Sign("");
   if (absl::Status usable = Inspect(); !usable.ok()) return usable;
   const auto begun = database_.Run(absl::StrCat(
       Begin(), "UPDATE ", name(), " SET error = NULL, waits_for = NULL WHERE false;", FatesSql(database_, shape_, {})));
   if (!begun.ok()) return begun.status();
-  const absl::Status written = WriteCarefully(fates);
-  return written.ok() ? database_.Run("COMMIT").status() : written;
+  if (absl::Status written = WriteCarefully(fates); !written.ok()) return written;
+  Sign();
+  return database_.Run(absl::Substitute(kEndOpeningSql, kStartingRelayName)).status();
 }
 
 absl::Status OutboxTable::EndTurns() {
@@ -204,6 +217,7 @@ absl::Status OutboxTable::EndTurns() {
   retries_sets_ = std::exchange(retry_has_worked_, false) || now >= next_set_retry_;
   if (now < next_inspection_) return absl::OkStatus();
   if (absl::Status usable = Inspect(); !usable.ok()) return usable;
+  Sign();
   const bool retries = !resisting_.empty() && now >= next_resisting_retry_;
   if (!retries && !shape_.queue_can_be_null) return absl::OkStatus();
   const absl::StatusOr<bool> locked = Lock();
@@ -353,15 +367,15 @@ absl::StatusOr<std::vector<OutboxTable::SetMark>> OutboxTable::FindSetMarks(cons
 
 absl::StatusOr<std::map<std::string, OutboxTable::Holder>> OutboxTable::FindHolders(
     const std::map<std::string, Close>& closes) {
-  std::vector<std::string> ids, ends;
-  int64_t last = std::numeric_limits<int64_t>::min();
+  std::vector<std::string> ids, ends, last_closes;
   for (const auto& [set, close] : closes) {
     ids.push_back(absl::StrCat(database_.Literal(set), ",'", close.id, "'"));
     ends.push_back(absl::StrCat(database_.Literal(set), ",'", close.refused_after, "'"));
-    last = std::max(last, close.id);
+    last_closes.push_back(absl::StrCat(database_.Literal(set), ",'", close.last_close, "'"));
   }
-  const auto found = database_.Run(absl::Substitute(kHoldersSql, shape_.Rows(), absl::StrJoin(ids, ","),
-                                                    absl::StrJoin(ends, ","), last, HoldsCloseSql("error")));
+  const auto found =
+      database_.Run(absl::Substitute(kHoldersSql, shape_.Rows(), absl::StrJoin(ids, ","), absl::StrJoin(ends, ","),
+                                     absl::StrJoin(last_closes, ","), HoldsCloseSql("error"), kOpenWasRefused));
   if (!found.ok()) return found.status();
   std::map<std::string, Holder> holders;
   for (int i = 0; i < found->size(); ++i) {

@@ -80,6 +80,7 @@ class OutboxTable {
   struct Close {
     int64_t id = 0;
     int64_t refused_after = 0;  // earlier refused rows belong to another set with that name
+    int64_t last_close = 0;     // so do those from `id` up to this one that were refused because of their open
   };
   // A row that holds a close: a refused one if there is any, or else the last.
   struct Holder {
@@ -136,6 +137,8 @@ class OutboxTable {
   std::string Begin() const;
   std::string LockSql() const;
   absl::Status Inspect();
+  // From now on, the status counts this relay as working.
+  void Sign();
   // A subquery for the rows that have no error and don't resist.
   std::string WaitingRows() const;
   // The same without those that wait for their set.

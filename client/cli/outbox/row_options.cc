@@ -46,7 +46,8 @@ absl::Status Respell(const google::protobuf::FieldDescriptor& field, rest::JsonV
   } else if (field.message_type() == google::protobuf::Timestamp::descriptor()) {
     const std::optional<absl::Time> time = ParseSqlTime(value.text);
     if (!time.has_value()) {
-      return BadOptions("in options, ", field.name(), " must be a finite time with its zone, as a timestamptz is");
+      return BadOptions("in options, ", field.name(),
+                        " must be a finite time with its zone, as a timestamptz is, or a Unix time after 2001");
     }
     value.text = absl::FormatTime("%Y-%m-%dT%H:%M:%E9SZ", *time, absl::UTCTimeZone());
     LiteralToText(value);
@@ -112,7 +113,7 @@ absl::StatusOr<RowRequest> ReadRowOptions(const std::string& json) {
   // Such a row must not become a plain task.
   for (const rest::JsonValue& member : fields->children) {
     const bool is_null = member.kind == OptionKind::kNull;
-    if (is_null && member.key == "close_set" && fields->children.size() == 1) return CheckNameOfSet(member);
+    if (is_null && (member.key == "open_set" || member.key == "close_set")) return CheckNameOfSet(member);
   }
   DropNulls(*fields);
   if (const std::optional<rest::JsonValue> name = TakeOption(*fields, "close_set")) {

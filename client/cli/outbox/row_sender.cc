@@ -55,6 +55,9 @@ absl::StatusOr<RowSender::Progress> RowSender::Send(std::vector<OutboxRow> rows)
   absl::Status status = SendAll(outgoing);
   if (status.ok()) status = SendAll(doubtful);
   if (!status.ok()) return status;
+  const absl::StatusOr<bool> had_strays = sets_.EndStrays();
+  if (!had_strays.ok()) return had_strays.status();
+  if (*had_strays) progress_.freed_rows = true;
   return progress_;
 }
 
@@ -76,7 +79,7 @@ absl::StatusOr<std::deque<TaskRow>> RowSender::TasksOf(std::vector<OutboxRow> ro
     } else if (request.ok()) {
       outgoing.push_back({std::move(row), std::get<v1::NewTask>(*std::move(request))});
     } else {
-      EndRow(row, request.status());
+      EndRow(row, "", request.status());
       refused.insert(row.key.id);
     }
   }
@@ -108,7 +111,7 @@ bool RowSender::RefuseLateMembers(std::deque<TaskRow>& outgoing, size_t size, co
   }
   std::erase_if(outgoing, [&](const TaskRow& one) {
     if (!late.contains(one.task.set())) return false;
-    EndRow(one.row, refusal);
+    EndRow(one.row, one.task.set(), refusal);
     return true;
   });
   return !late.empty();
@@ -215,7 +218,7 @@ void RowSender::TakeResults(std::deque<TaskRow>& outgoing, size_t size,
     const OutboxRow& row = outgoing.front().row;
     const absl::Status& result = results.ok() ? (*results)[i] : results.status();
     if (result.ok() || IsForGood(result)) {
-      EndRow(row, result);
+      EndRow(row, outgoing.front().task.set(), result);
     } else if (results.ok() && client::FullGroupOf(result).has_value() && HoldGroup(row, result)) {
       waiting_group.emplace(row.queue,
                             row.group);  // each row of this batch has its own queue, so only the last can have more
@@ -231,9 +234,10 @@ void RowSender::TakeResults(std::deque<TaskRow>& outgoing, size_t size,
   });
 }
 
-void RowSender::EndRow(const OutboxRow& row, const absl::Status& result) {
+void RowSender::EndRow(const OutboxRow& row, const std::string& set, const absl::Status& result) {
   if (holds_.Ease(row.queue)) progress_.freed_rows = true;
   if (group_holds_.Ease(row)) progress_.freed_rows = true;
+  if (client::IsSetNotOpen(result)) return sets_.AddStray(row, set, result);
   fates_.End(row, result);
 }
 

@@ -47,7 +47,7 @@ class RowSender {
  private:
   // Deals with all rows but the tasks that can go now.
   absl::StatusOr<std::deque<TaskRow>> TasksOf(std::vector<OutboxRow> rows);
-  // The first `size` got `refusal`, for a set that is not open. Refuses all rows of the sets that it finds to be so.
+  // The first `size` got `refusal`, for a set that is not open. Removes all rows of the sets that it finds to be so.
   // Returns whether there were any.
   bool RefuseLateMembers(std::deque<TaskRow>& outgoing, size_t size, const absl::Status& refusal);
   absl::Status SendAll(std::deque<TaskRow>& outgoing);
@@ -62,7 +62,7 @@ class RowSender {
   bool PassFullGroup(std::deque<TaskRow>& outgoing, size_t size, const absl::Status& refusal);
   bool Reached(const absl::Status& status);
   // `result` is OK, or a refusal for good.
-  void EndRow(const OutboxRow& row, const absl::Status& result);
+  void EndRow(const OutboxRow& row, const std::string& set, const absl::Status& result);
   void HoldQueue(const OutboxRow& row, const absl::Status& refusal);
   // Returns false, and does nothing, if the whole queue must wait.
   bool HoldGroup(const OutboxRow& row, const absl::Status& refusal);

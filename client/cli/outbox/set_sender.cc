@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/outbox/set_waits.h"
+#include "client/cpp/base/failure.h"
 
 namespace fila::cli {
 namespace {
@@ -15,6 +16,7 @@ constexpr size_t kFetchedOpensMax = 2 * kRoundRowsMax;
 constexpr size_t kFetchedBytesMax = size_t{16} << 20;
 constexpr size_t kAwaitedRowsMax = 10'000;
 constexpr int64_t kBeforeAllRows = std::numeric_limits<int64_t>::min();
+constexpr int64_t kAfterAllRows = std::numeric_limits<int64_t>::max();
 
 int64_t LastBefore(const std::set<int64_t>& ids, int64_t id) {
   const auto later = ids.lower_bound(id);
@@ -23,6 +25,12 @@ int64_t LastBefore(const std::set<int64_t>& ids, int64_t id) {
 
 const v1::OpenSetRequest& OpenOf(const SetChange& change) { return std::get<v1::OpenSetRequest>(change.request); }
 const v1::CloseSetRequest& CloseOf(const SetChange& change) { return std::get<v1::CloseSetRequest>(change.request); }
+
+// A set that has finished takes no members, so this open has begun another batch or came too late.
+absl::Status ResultOfOpen(const absl::StatusOr<v1::OpenSetResponse>& answer) {
+  if (!answer.ok() || answer->warning().reason() != "SET_FINISHED") return answer.status();
+  return absl::AlreadyExistsError(answer->warning().message() + " (SET_FINISHED)");
+}
 
 }  // namespace
 
@@ -45,7 +53,7 @@ absl::StatusOr<SetSender::Outcome> SetSender::Send(std::vector<SetChange> change
     (opens ? round_.opens : round_.closes).emplace(id, std::move(change));
   }
   if (names.empty()) return Outcome();
-  absl::Status status = Survey(std::move(names), last, refused);
+  absl::Status status = Survey(std::move(names), round_.closes.empty() ? last : kAfterAllRows, refused);
   if (status.ok()) status = SendOpens();
   if (status.ok() && round_.outcome.outage.ok()) status = SendCloses();
   if (!status.ok()) return status;
@@ -53,11 +61,39 @@ absl::StatusOr<SetSender::Outcome> SetSender::Send(std::vector<SetChange> change
   std::erase_if(tasks, [this](const TaskRow& one) {
     // Earlier members may have been passed while they waited for the open, and must go first.
     const auto waited = round_.first_waited.find(one.task.set());
-    if (waited == round_.first_waited.end() || waited->second > one.row.key.id) return !Admit(one.row, one.task.set());
+    if (waited == round_.first_waited.end()) return !Admit(one.row, one.task.set());
     WaitFor(one.row, {.id = waited->second});
     return true;
   });
   return round_.outcome;
+}
+
+void SetSender::AddStray(OutboxRow row, std::string set, const absl::Status& refusal) {
+  round_.strays.push_back({std::move(row), std::move(set), WhyNotRelayed(refusal)});
+}
+
+absl::StatusOr<bool> SetSender::EndStrays() {
+  if (round_.strays.empty()) return false;
+  std::set<std::string> names;
+  for (const Stray& stray : round_.strays) names.insert(stray.set);
+  const auto marks = table_.FindSetMarks(names, kAfterAllRows);
+  if (!marks.ok()) return marks.status();
+  std::map<std::string, Obstacle> opens;  // the first that waits, or else the last refused one
+  for (const OutboxTable::SetMark& mark : *marks) {
+    using Kind = OutboxTable::SetMark::Kind;
+    if (mark.kind == Kind::kClose || mark.kind == Kind::kRefusedClose) continue;
+    const Obstacle open{.id = mark.id, .refused = mark.kind == Kind::kRefusedOpen};
+    if (Obstacle& chosen = opens.emplace(mark.set, open).first->second; chosen.refused) chosen = open;
+  }
+  for (const Stray& stray : round_.strays) {
+    const auto open = opens.find(stray.set);
+    if (open == opens.end() || open->second.id == stray.row.key.id) {
+      fates_.End(stray.row, absl::InvalidArgumentError(kCameTooLate + stray.why));
+    } else {
+      Yield(stray.row, open->second);
+    }
+  }
+  return true;
 }
 
 absl::Status SetSender::Survey(std::set<std::string> names, int64_t last, std::set<int64_t> refused) {
@@ -126,14 +162,14 @@ std::optional<SetSender::Obstacle> SetSender::ObstacleOf(const std::string& set,
 
 bool SetSender::Admit(const OutboxRow& row, const std::string& set) {
   const std::optional<Obstacle> obstacle = ObstacleOf(set, row.key.id);
-  if (!obstacle.has_value()) return true;
-  if (!obstacle->refused) {
-    WaitFor(row, *obstacle);
-    return false;
-  }
-  fates_.End(row, absl::InvalidArgumentError(absl::StrCat(kOpenWasRefused, obstacle->id)));
+  if (obstacle.has_value()) Yield(row, *obstacle);
+  return !obstacle.has_value();
+}
+
+void SetSender::Yield(const OutboxRow& row, Obstacle open) {
+  if (!open.refused) return WaitFor(row, open);
+  fates_.End(row, absl::InvalidArgumentError(absl::StrCat(kOpenWasRefused, open.id)));
   round_.outcome.changed = true;
-  return false;
 }
 
 void SetSender::WaitFor(const OutboxRow& row, Obstacle obstacle) {
@@ -152,8 +188,9 @@ absl::Status SetSender::SendOpens() {
     std::ranges::transform(opens, std::back_inserter(requests), OpenOf);
     const auto results = sender_.OpenSets(std::move(requests));
     for (size_t i = 0; i < opens.size(); ++i) {
-      EndOpen(opens[i], results[i].status());
-      if (!results[i].ok() || !results[i]->has_warning()) continue;
+      const absl::Status result = ResultOfOpen(results[i]);
+      EndOpen(opens[i], result);
+      if (!result.ok() || !results[i]->has_warning()) continue;
       warnings_.Report("open " + opens[i].row.queue,
                        absl::StrCat("row ", opens[i].row.key.id, " opens the set ", OpenOf(opens[i]).name(), ": ",
                                     results[i]->warning().message()));
@@ -195,6 +232,7 @@ std::vector<SetChange> SetSender::NextOpens() {
 }
 
 void SetSender::EndOpen(const SetChange& open, const absl::Status& result) {
+  if (client::IsSetNotOpen(result)) return AddStray(open.row, OpenOf(open).task().set(), result);
   if (!TakeResult(open.row, result)) return;
   const std::string& name = OpenOf(open).name();
   const int64_t id = open.row.key.id;
@@ -216,7 +254,10 @@ absl::Status SetSender::SendCloses() {
       if (ObstacleOf(name, id).value_or(Obstacle()).refused) round_.sets[name].refused_closes.insert(id);
       continue;
     }
-    const OutboxTable::Close asked{.id = id, .refused_after = LastBefore(round_.sets[name].refused_closes, id)};
+    const Marks& marks = round_.sets[name];
+    const OutboxTable::Close asked{.id = id,
+                                   .refused_after = LastBefore(marks.refused_closes, id),
+                                   .last_close = LastBefore(marks.closes, kAfterAllRows)};
     const auto [first, is_first] = first_closes.emplace(name, asked);
     if (!is_first) WaitFor(close.row, {.id = first->second.id});
   }
@@ -237,14 +278,12 @@ absl::Status SetSender::SendCloses() {
   if (absl::Status locked = table_.KeepLock(); !locked.ok()) return locked;
   const auto results = sender_.CloseSets(requests);
   for (size_t i = 0; i < rows.size(); ++i) {
-    // A close that is sent again can find its set gone.
-    const bool is_gone = absl::IsNotFound(results[i].status());
-    TakeResult(*rows[i], is_gone ? absl::OkStatus() : results[i].status());
-    if (!is_gone && !(results[i].ok() && results[i]->has_warning())) continue;
-    warnings_.Report(
-        "close " + rows[i]->queue,
-        absl::StrCat("row ", rows[i]->key.id, " closes the set ", requests[i].name(), ": ",
-                     is_gone ? std::string(results[i].status().message()) : results[i]->warning().message()));
+    const absl::Status& result = results[i].status();
+    TakeResult(*rows[i], absl::IsNotFound(result) ? absl::InvalidArgumentError(WhyNotRelayed(result)) : result);
+    if (!result.ok() || !results[i]->has_warning()) continue;
+    warnings_.Report("close " + rows[i]->queue,
+                     absl::StrCat("row ", rows[i]->key.id, " closes the set ", requests[i].name(), ": ",
+                                  results[i]->warning().message()));
   }
   return absl::OkStatus();
 }

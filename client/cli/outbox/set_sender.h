@@ -4,8 +4,9 @@
 //   goes in the same round.
 // - If such an open was refused, so are the set's later rows, up to and including its close. They could otherwise act
 //   on another set with that name.
-// - A close waits until all earlier rows of its set have left the table. So a crash never makes a relay send them to a
-//   set that it has closed.
+// - A row whose set Fila does not find open waits for a later open too.
+// - A close waits until the opens and members of its set have left the table, whatever their ids. So a crash never
+//   makes a relay send them to a set that it has closed. Only other closes wait for a close.
 //
 // A waiting row gets a note (set_waits.h), and the next reads pass it until the row that it names has changed.
 #ifndef FILA_CLIENT_CLI_OUTBOX_SET_SENDER_H_
@@ -45,7 +46,17 @@ class SetSender {
   absl::StatusOr<Outcome> Send(std::vector<SetChange> changes, const std::set<int64_t>& refused,
                                std::deque<TaskRow>& tasks);
 
+  // Fila has refused the row because `set` is not open. EndStrays decides about it.
+  void AddStray(OutboxRow row, std::string set, const absl::Status& refusal);
+  // Call it at the end of the round. Returns whether there were any.
+  absl::StatusOr<bool> EndStrays();
+
  private:
+  struct Stray {
+    OutboxRow row;
+    std::string set;
+    std::string why;
+  };
   // The earlier row that decides about a row of a set.
   struct Obstacle {
     int64_t id = 0;
@@ -63,6 +74,7 @@ class SetSender {
     std::map<int64_t, SetChange> closes;
     std::set<std::string> opened;
     std::map<std::string, int64_t> first_waited;  // an open that was sent after other rows had waited for it
+    std::vector<Stray> strays;
     Outcome outcome;
   };
 
@@ -73,6 +85,8 @@ class SetSender {
   std::optional<Obstacle> ObstacleOf(const std::string& set, int64_t id) const;
   // Whether the row can go on. Otherwise it is refused or waits.
   bool Admit(const OutboxRow& row, const std::string& set);
+  // The row waits for this open, or is refused with it.
+  void Yield(const OutboxRow& row, Obstacle open);
   void WaitFor(const OutboxRow& row, Obstacle obstacle);
 
   absl::Status SendOpens();

@@ -18,6 +18,8 @@ inline constexpr char kSetWaitsForRow[] = "its set waits for row ";
 inline constexpr char kWhichWasRefused[] = " (refused): mend or delete that row";
 // The start of `error`, followed by that row's id.
 inline constexpr char kOpenWasRefused[] = "its set was not opened: see row ";
+// The start of `error`, if the row's set was not open, and the table had no row to open it.
+inline constexpr char kCameTooLate[] = "no row opens its set: ";
 
 // SQL: whether a row with this error has done its work.
 inline std::string WasRelayedSql(const std::string& error) {
@@ -26,7 +28,7 @@ inline std::string WasRelayedSql(const std::string& error) {
 
 // SQL: whether a row with this error holds the close of its set. One that came too late belongs to an earlier set.
 inline std::string HoldsCloseSql(const std::string& error) {
-  return absl::StrCat("(", error, " NOT LIKE '%(SET_NOT_OPEN)' AND NOT ", WasRelayedSql(error), ")");
+  return absl::StrCat("(NOT starts_with(", error, ", '", kCameTooLate, "') AND NOT ", WasRelayedSql(error), ")");
 }
 
 }  // namespace fila::cli

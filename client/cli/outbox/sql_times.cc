@@ -18,6 +18,7 @@ constexpr double kSqlDay = 86'400;
 constexpr double kSqlMonth = 30 * kSqlDay;
 constexpr double kSqlYear = 365.25 * kSqlDay;
 constexpr double kSqlSecondsMax = 1e11;  // far beyond what a node accepts, and within what protobuf does
+constexpr double kUnixSecondsMin = 1e9;  // in 2001; a smaller number is a date, a year or a duration
 
 struct SqlUnit {
   const char* names;
@@ -121,7 +122,7 @@ std::optional<absl::Duration> ParseSqlInterval(const std::string& text) {
 
 std::optional<absl::Time> ParseSqlTime(const std::string& text) {
   if (const std::optional<double> seconds = SqlNumber(text)) {
-    if (*seconds < 0 || *seconds > kSqlSecondsMax) return std::nullopt;
+    if (*seconds < kUnixSecondsMin || *seconds > kSqlSecondsMax) return std::nullopt;
     return absl::UnixEpoch() + absl::Seconds(*seconds);
   }
   for (const char* format : {"%Y-%m-%d%ET%H:%M:%E*S%E*z", "%Y-%m-%d %H:%M:%E*S %E*z"}) {

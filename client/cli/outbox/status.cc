@@ -75,12 +75,37 @@ OR EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() AND C
   ELSE starts_with(query, '/* fila outbox *//* ' || $0 || ' */')
        AND (state <> 'idle' OR state_change > clock_timestamp() - interval '70 s') END)))";
 
+// Those that this user can read, without the one behind the view $0.
 constexpr char kOtherOutboxesSql[] = R"(
-SELECT nspname, has_schema_privilege(space.oid, 'USAGE') AND has_table_privilege(class.oid, 'SELECT')
-                AND NOT row_security_active(class.oid)
-FROM pg_class AS class JOIN pg_namespace AS space ON space.oid = relnamespace
+SELECT nspname FROM pg_class AS class JOIN pg_namespace AS space ON space.oid = relnamespace
 WHERE relname = 'fila_outbox' AND relkind IN ('r', 'p') AND relpersistence <> 't' AND class.oid::text <> '$0'
-  AND NOT $1 ORDER BY 1)";
+  AND has_schema_privilege(space.oid, 'USAGE') AND has_table_privilege(class.oid, 'SELECT')
+  AND NOT row_security_active(class.oid) AND NOT $1
+  AND class.oid NOT IN (SELECT refobjid FROM pg_depend JOIN pg_rewrite AS rule ON rule.oid = objid
+                        WHERE classid = 'pg_rewrite'::regclass AND ev_class::text = '$0')
+ORDER BY 1)";
+
+// A dump can lose the grant on the sequence. A renamed outbox keeps the names that the next one's SQL refers to.
+constexpr char kSetupProblemsSql[] = R"(
+SELECT format('%s may insert, but can''t draw an id; run GRANT USAGE ON SEQUENCE %s TO PUBLIC',
+              left(string_agg(rolname, ', ' ORDER BY rolname), 200), seqrelid::regclass)
+FROM pg_attrdef AS def JOIN pg_depend ON classid = 'pg_attrdef'::regclass AND objid = def.oid
+  JOIN pg_sequence ON refclassid = 'pg_class'::regclass AND seqrelid = refobjid, pg_roles AS role
+WHERE adrelid = $0 AND has_any_column_privilege(role.oid, adrelid, 'INSERT')
+  AND NOT has_sequence_privilege(role.oid, seqrelid, 'USAGE, UPDATE') GROUP BY seqrelid
+UNION ALL
+SELECT format('the index %s belongs to the table %s; drop it, and run the SQL of fila outbox schema again',
+              indexrelid::regclass, indrelid::regclass)
+FROM pg_class AS own JOIN pg_class AS named USING (relnamespace) JOIN pg_index ON indexrelid = named.oid
+WHERE own.oid = $0 AND own.relkind <> 'v' AND named.relname IN ('fila_outbox_waiting', 'fila_outbox_sets')
+  AND indrelid <> own.oid AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = own.oid AND indpred IS NOT NULL))";
+
+// A user who may update or delete rows is probably meant to be a relay.
+constexpr char kLackingRightsSql[] = R"(
+SELECT left(string_agg(format('; the user %s lacks %s', rolname, needed), '' ORDER BY rolname, needed), 500)
+FROM pg_roles AS role, unnest('{SELECT,UPDATE,DELETE}'::text[]) AS needed
+WHERE rolcanlogin AND has_table_privilege(role.oid, $0::oid, 'UPDATE, DELETE')
+  AND NOT has_table_privilege(role.oid, $0::oid, needed))";
 
 // An UPDATE checks such a constraint, although the row is older.
 constexpr char kUncheckedConstraintsSql[] = R"(
@@ -149,7 +174,9 @@ absl::Status CheckForRelay(Database& database, const TableShape& shape, std::vec
     if (!found.ok() || found->Text(0, 0) == "t") return found.status();
     absl::SleepFor(kRelayLookPause);
   }
-  problems.emplace_back("no relay is working on this table; start fila outbox run, or read its log");
+  const auto lacking = AskOutbox(database, absl::Substitute(kLackingRightsSql, shape.oid));
+  if (!lacking.ok()) return lacking.status();
+  problems.push_back("no relay is working on this table; start fila outbox run, or read its log" + lacking->Text(0, 0));
   return absl::OkStatus();
 }
 
@@ -175,16 +202,12 @@ absl::Status CheckOtherSchemas(Database& database, const TableShape& shape, uint
   uint64_t listed = 0;
   for (int i = 0; i < others->size() && (limit == 0 || listed < limit); ++i) {
     const std::string schema = others->Text(i, 0);
-    const bool is_readable = others->Text(i, 1) == "t";
-    if (is_readable) {
-      const auto row = AskOutbox(database, absl::StrCat("SELECT 1 FROM ", OutboxName(schema), " LIMIT 1"));
-      if (!row.ok()) return row.status();
-      if (row->size() == 0) continue;
-    }
+    const auto row = AskOutbox(database, absl::StrCat("SELECT 1 FROM ", OutboxName(schema), " LIMIT 1"));
+    if (!row.ok()) return row.status();
+    if (row->size() == 0) continue;
     ++listed;
-    problems.push_back(absl::StrCat("the schema ", schema, " has its own fila_outbox, ",
-                                    is_readable ? "with rows" : "which this user can't read",
-                                    ", and no relay; start one with --schema ", schema));
+    problems.push_back(absl::StrCat(
+        "the schema ", schema, " has its own fila_outbox, with rows, and no relay; start one with --schema ", schema));
   }
   return absl::OkStatus();
 }
@@ -205,6 +228,9 @@ absl::Status PrintOutboxStatus(const Common& common, Database& database, const s
     if (common.format == Format::kJson) console.out << Print({{"problems", problems}}) << "\n";
     return absl::FailedPreconditionError(absl::StrJoin(problems, ". Also, "));
   }
+  const auto setup = AskOutbox(database, absl::Substitute(kSetupProblemsSql, shape->oid));
+  if (!setup.ok()) return setup.status();
+  for (int i = 0; i < setup->size(); ++i) problems.push_back(setup->Text(i, 0));
   absl::StatusOr<nlohmann::ordered_json> status = CountOutboxRows(database, *shape, limit);
   if (!status.ok()) return status.status();
   if ((*status)["waiting"] > 0 && !shape->read_only) {

@@ -37,7 +37,8 @@ SELECT attname, coalesce(base.typname, own.typname), format_type(atttypid, attty
        relhastriggers OR relhasrules OR relhassubclass OR EXISTS (
          SELECT FROM pg_constraint WHERE conrelid = class.oid AND contype NOT IN ('p', 'n')
            AND NOT (convalidated AND conname = 'fila_outbox_one_payload')),
-       EXISTS (SELECT FROM pg_class WHERE relname = 'fila_outbox_sets' AND relnamespace = class.relnamespace)
+       EXISTS (SELECT FROM pg_class WHERE relname = 'fila_outbox_sets' AND relnamespace = class.relnamespace),
+       relkind = 'v'
 FROM pg_class AS class JOIN pg_attribute ON attrelid = class.oid AND attnum > 0 AND NOT attisdropped
   JOIN pg_type AS own ON own.oid = atttypid LEFT JOIN pg_type AS base ON base.oid = own.typbasetype
 WHERE class.oid = to_regclass($0))";
@@ -128,6 +129,8 @@ absl::StatusOr<TableShape> InspectOutbox(Database& database, const std::string& 
                                   .length = found->Number(i, 4),
                                   .has_default = found->Text(i, 5) == "t"};
   }
+  // The catalog shows neither constraints nor defaults through a view.
+  if (found->Text(0, 11) == "t") columns["id"].not_null = columns["id"].has_default = true;
   for (const WantedColumn& wanted : kWantedColumns) {
     const std::string why = WhyUnusable(wanted, columns[wanted.name]);
     if (!why.empty()) shape.problems.push_back(absl::StrCat("the column ", wanted.name, " of ", shape.name, " ", why));

@@ -49,8 +49,9 @@ def enqueue(db: Any, queue: str, payload: object, *, hooks: Sequence[Hook] = (),
 def open_set(db: Any, name: str, queue: str, payload: object = None, *, abandon_after: Optional[Seconds] = None,
              parent: Optional[OutboxSet] = None, require_success: bool = False, hooks: Sequence[Hook] = (),
              schema: str = "") -> OutboxSet:
-    """Writes a row that opens a set, with the options of Client.open_set. Opening the same set again has no effect, so
-    each transaction that adds to it can begin with this call. Its members and its close go to the same schema.
+    """Writes a row that opens a set, with the options of Client.open_set. Opening it again with the same payload,
+    headers and options has no effect, so each transaction that adds to it can begin with this call. Its members and its
+    close go to the same schema.
 
         album = fila.outbox.open_set(connection, "album-7", "zips", {"album": 7})
         fila.outbox.enqueue(connection, "photos", "a.jpg", set=album)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Sets that are opened, filled and closed by rows of the outbox (docs/guide/outbox.md)."""
 
+import itertools
 import json
 import re
 import sys
@@ -97,12 +98,51 @@ class Order(SetCase):
         self.outbox.drain()
         self.assertEqual((self.state(), self.outbox.take(self.queue, 1500)), (("closed", 1500), numbers(1500)))
 
-    def test_rows_that_are_sent_again_are_harmless(self) -> None:
-        self.commit(self.opens(), self.member(), self.closes())
+    def test_no_order_of_one_transaction_loses_a_member(self) -> None:
+        names = []
+        for order in itertools.permutations(range(5)):
+            names.append(name := f"{self.name}-{''.join(map(str, order))}")
+            rows = [self.opens(open_set=name), self.opens(open_set=f"{name}-inner", set=name),
+                    self.member(set=f"{name}-inner"), (self.done, "", {"close_set": f"{name}-inner"}),
+                    (self.done, "", {"close_set": name})]
+            self.commit(*(rows[i] for i in order))
         self.outbox.relay()
-        self.outbox.take(self.queue, 1)
-        self.outbox.take(self.done, 1)
-        self.commit(self.opens(), self.closes(), (self.done, "", {"close_set": "gone"}))
+        self.outbox.drain()
+        self.assertEqual(self.outbox.errors(), [])
+        self.assertEqual({self.state(name + end) for name in names for end in ("", "-inner")}, {("closed", 1)})
+
+    def test_many_members_before_their_open_keep_their_order(self) -> None:
+        self.commit(*(self.member(number) for number in numbers(2500)), self.opens(), self.closes())
+        self.outbox.relay()
+        self.outbox.drain()
+        self.assertEqual((self.state(), self.outbox.errors()), (("closed", 2500), []))
+        self.assertEqual(self.outbox.take(self.queue, 2500), numbers(2500))
+
+    def test_a_second_batch_in_the_table_holds_the_first_close(self) -> None:
+        NODE.fila("queue", "create", self.queue)
+        NODE.fila("queue", "pause", self.queue, "--enqueues")
+        self.commit(self.opens(), self.closes(), self.opens(), self.member(), self.closes())
+        self.outbox.relay()
+        self.outbox.drain(left=3)
+        self.passes(self.done)
+        self.assertEqual(self.state(), ("open", 0))
+        NODE.fila("queue", "resume", self.queue)
+        self.outbox.drain()
+        self.assertEqual((self.state(), self.outbox.errors()), (("closed", 1), []))
+
+    def test_rows_that_are_sent_again_are_harmless(self) -> None:
+        self.commit(self.opens(), self.closes())
+        self.outbox.sql("CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS "
+                        "'BEGIN RAISE serialization_failure; END'")
+        for row in 1, 2:
+            self.outbox.sql(f"CREATE TRIGGER fail BEFORE DELETE ON fila_outbox FOR EACH ROW WHEN (old.id = {row}) "
+                            "EXECUTE FUNCTION fail()")
+            relay = self.outbox.relay()
+            relay.wait_for("serialization_failure")
+            relay.kill()
+            self.outbox.sql("DROP TRIGGER fail ON fila_outbox")
+        self.assertEqual((self.state(), self.outbox.waiting()), (("finished", 0), 1))
+        self.outbox.relay()
         self.outbox.drain()
         self.assertEqual((self.outbox.errors(), self.outbox.added(self.done)), ([], 1))
 
@@ -128,6 +168,40 @@ class Refusals(SetCase):
         self.assertEqual(self.state(), ("closed", 1))
         self.assertRegex("|".join(self.outbox.errors()), r"^[^|]*\(SET_NOT_OPEN\)$")
 
+    def test_a_member_that_was_refused_for_lack_of_its_open_holds_the_close(self) -> None:
+        self.commit(self.opens(), self.member(), self.closes())
+        self.outbox.sql("UPDATE fila_outbox SET error = 'The set does not exist. (SET_NOT_OPEN)' WHERE id = 2")
+        self.outbox.relay()
+        wait_until("it holds the close", lambda: "row 2 (refused)" in self.outbox.waits_for(self.done))
+        self.assertEqual(self.state(), ("open", 0))
+
+    def test_a_member_before_a_refused_open_holds_the_mended_set(self) -> None:
+        self.commit(self.member(), self.opens(prio=1), self.closes())
+        self.outbox.relay()
+        self.outbox.drain()
+        self.assertEqual(self.outbox.errors()[::2], ["its set was not opened: see row 2"] * 2)
+        self.outbox.sql("UPDATE fila_outbox SET options = options - 'prio', error = NULL WHERE id > 1")
+        wait_until("it holds the close", lambda: "row 1 (refused)" in self.outbox.waits_for(self.done))
+
+    def test_a_refused_second_batch_does_not_hold_the_first(self) -> None:
+        self.commit(self.opens(), self.member(), self.closes(), self.opens("other"), self.member(), self.closes())
+        self.outbox.relay()
+        self.outbox.drain()
+        self.assertEqual((self.state(), len(self.outbox.errors())), (("closed", 1), 3))
+
+    def test_a_batch_with_the_name_of_a_finished_set_stays_whole(self) -> None:
+        self.commit(self.opens(), self.closes())
+        self.outbox.relay()
+        self.outbox.drain()
+        self.commit(self.opens(), self.member(), self.closes())
+        self.outbox.drain()
+        self.assertIn("(SET_FINISHED)", self.outbox.errors()[0])
+        self.assertEqual(self.outbox.errors()[1:], ["its set was not opened: see row 3"] * 2)
+        NODE.fila("set", "delete", self.name)
+        self.outbox.sql("UPDATE fila_outbox SET error = NULL")
+        self.outbox.drain()
+        self.assertEqual((self.state(), self.outbox.errors()), (("closed", 1), []))
+
     def test_the_rows_of_a_refused_open_leave_the_other_set_alone(self) -> None:
         NODE.fila("set", "open", self.name, "--queue", "other")
         self.commit(self.opens(), self.member(), self.opens(open_set=f"{self.name}-inner", set=self.name),
@@ -144,11 +218,13 @@ class Refusals(SetCase):
 
     def test_invalid_opens_and_closes_are_refused(self) -> None:
         self.commit(self.opens(prio=1), self.member(), (self.done, "", {"open_set": "No Name"}),
-                    (self.done, "", {"close_set": None}), (self.done, "", {"close_set": "a", "set": "b"}))
+                    (self.done, "", {"close_set": None}), (self.done, "", {"close_set": "a", "set": "b"}),
+                    self.opens(open_set=None, priority=1), (self.done, "", {"close_set": "unknown"}))
         self.outbox.relay()
         self.outbox.drain()
         for error, expected in zip(self.outbox.errors(), ['"prio" is no field', "see row 1", "open_set must be",
-                                                          "close_set must be", "no other options"], strict=True):
+                                                          "close_set must be", "no other options", "open_set must be",
+                                                          "SET_NOT_FOUND"], strict=True):
             self.assertIn(expected, error)
 
     def test_late_rows_among_good_ones_cost_few_calls(self) -> None:

@@ -79,6 +79,16 @@ class Columns(Case):
                         "INSERT INTO fila_outbox (queue) VALUES ('q')")
         self.assertEqual(self.outbox.waiting(), 1)
 
+    def test_a_view_can_stand_for_the_table(self) -> None:
+        self.outbox.sql("CREATE SCHEMA infra; ALTER TABLE fila_outbox SET SCHEMA infra;"
+                        "CREATE VIEW fila_outbox AS SELECT * FROM infra.fila_outbox")
+        self.outbox.add("Refused")
+        self.outbox.add(self.queue, "seen")
+        self.outbox.relay()
+        self.assertEqual(self.outbox.take(self.queue, 1), ["seen"])
+        self.outbox.drain()
+        self.assertEqual((len(self.outbox.errors()), self.outbox.status()["problems"]), (1, []))
+
 
 class Values(Case):
     def insert(self, task_id: str, options: str, before: str = "") -> None:
@@ -86,7 +96,7 @@ class Values(Case):
                         f"VALUES ('{self.queue}', '{task_id}', jsonb_build_object({options}))")
 
     def test_numbers_stand_for_text_and_null_for_nothing(self) -> None:
-        self.insert("x", "'task_id', 5, 'group', 17, 'replace_key', 1.5, 'delay', NULL, 'open_set', NULL, "
+        self.insert("x", "'task_id', 5, 'group', 17, 'replace_key', 1.5, 'delay', NULL, 'set', NULL, "
                          "'headers', jsonb_build_object('order', 12345678901234567890, 'paid', true, 'none', NULL)")
         self.outbox.relay()
         self.outbox.drain()
@@ -114,13 +124,15 @@ class Values(Case):
     def test_times_need_a_zone(self) -> None:
         later = "(now() + interval '1 hour')"
         good = {"json": later, "text": f"{later}::text", "epoch": f"extract(epoch FROM {later})"}
-        for name, value in (good | {"local": f"{later}::timestamp", "never": "timestamptz 'infinity'"}).items():
+        bad = {"local": f"{later}::timestamp", "never": "timestamptz 'infinity'", "date": "20270201", "year": "'2027'",
+               "seconds": "3600"}
+        for name, value in (good | bad).items():
             self.insert(name, f"'deliver_at', {value}", "SET TimeZone = 'America/Sao_Paulo'")
         self.outbox.relay()
         self.outbox.drain()
         for name in good:
             self.assertAlmostEqual(self.seconds_until("due_time", name), 3600, delta=120)
-        self.assertEqual(["must be a finite time with its zone" in error for error in self.outbox.errors()], [True] * 2)
+        self.assertEqual(["must be a finite time with its zone" in error for error in self.outbox.errors()], [True] * 5)
 
 
 class BadRows(Case):
@@ -191,6 +203,40 @@ class Problems(Case):
         self.assertRegex(NODE.fila("outbox", "status", self.outbox.url), "^problem: no relay is working")
         self.outbox.relay("--poll-interval", "1m", PGAPPNAME="other").wait_for("relaying")
         self.assertEqual(self.outbox.status()["problems"], [])
+
+    def test_a_relay_that_lacks_a_right_does_not_count(self) -> None:
+        user, reader = f"{self.queue}_relay", f"{self.queue}_reader"
+        self.outbox.sql(f"CREATE USER {user} PASSWORD 'pw'; GRANT SELECT, UPDATE ON fila_outbox TO {user};"
+                        f"CREATE USER {reader} PASSWORD 'pw'; GRANT SELECT ON fila_outbox TO {reader}")
+        NODE.fila("queue", "create", self.queue, "--max-tasks", "1")
+        self.outbox.fill(2, f"'{self.queue}'")
+        relay = self.outbox.relay("--poll-interval", "1m", url=f"{self.outbox.url}?user={user}&password=pw")
+        relay.wait_for("permission denied")
+        urls = [self.outbox.url, f"{self.outbox.url}?user={reader}&password=pw"]
+        for url in urls * 2:
+            self.assertRegex(NODE.fila("outbox", "status", url), f"^problem: no relay .*; the user {user} lacks DELETE")
+        self.outbox.sql(f"GRANT DELETE ON fila_outbox TO {user}")
+        relay.wait_for("QUEUE_FULL")
+        self.assertEqual([NODE.json("outbox", "status", url)[0]["problems"] for url in urls], [[], []])
+
+    def test_a_lost_grant_and_lost_indexes_are_named(self) -> None:
+        user, schema = f"{self.queue}_writer", output_of(FILA, "outbox", "schema")
+        self.outbox.sql(f"ALTER TABLE fila_outbox RENAME TO old; {schema}; CREATE USER {user};"
+                        f"GRANT INSERT ON fila_outbox TO {user}")
+        grant = "GRANT USAGE ON SEQUENCE fila_outbox_id_seq1 TO PUBLIC"
+        self.assertCountEqual(self.outbox.status()["problems"], [
+            f"{user} may insert, but can't draw an id; run {grant}",
+            *(f"the index fila_outbox_{name} belongs to the table old; drop it, and run the SQL of fila outbox schema "
+              "again" for name in ("waiting", "sets"))])
+        self.outbox.sql(f"{grant}; DROP INDEX fila_outbox_waiting, fila_outbox_sets; {schema}")
+        self.assertEqual(self.outbox.status()["problems"], [])
+
+    def test_a_table_that_the_user_cannot_read_is_no_problem(self) -> None:
+        user = f"{self.queue}_reader"
+        self.outbox.sql(f"CREATE USER {user} PASSWORD 'pw'; GRANT SELECT ON fila_outbox TO {user};"
+                        "CREATE SCHEMA other; CREATE TABLE other.fila_outbox (LIKE fila_outbox)")
+        url = f"{self.outbox.url}?user={user}&password=pw"
+        self.assertEqual(NODE.json("outbox", "status", url)[0]["problems"], [])
 
     def test_rows_in_another_schema_are_named_until_a_relay_serves_it(self) -> None:
         self.outbox.sql('CREATE SCHEMA "Acme $1";' + output_of(FILA, "outbox", "schema", "--schema", "Acme $1"))
