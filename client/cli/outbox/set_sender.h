@@ -102,7 +102,7 @@ class SetSender {
   RowFates& fates_;
   ProblemLog warnings_;
   Round round_;
-  std::set<int64_t> awaited_;  // the last rows that others were told to wait for
+  std::set<int64_t> awaited_;  // the latest rows that others wait for
 };
 
 }  // namespace fila::cli

@@ -64,7 +64,7 @@ void Memberships::FollowUp(const SetState& set, const Task& task) {
   SetState parent;
   if (sets_.FindByNumber(set.parent_number(), &parent) && parent.lists_members()) task.row->listed_in = parent.number();
   if (parent.finished()) task.row->member_of = 0;  // while this set had failed
-  Announce(task, storage::v1::MEMBER_STATE_PENDING);
+  TellSets(task, storage::v1::MEMBER_STATE_PENDING);
 }
 
 void Memberships::TakeOver(const TaskRow& dead, const Task& task) {
@@ -114,7 +114,7 @@ void Memberships::Die(const Task& task) {
   const uint64_t counting = set == row.listed_in ? 0 : set;
   if (sets_.Leave(counting, row.last_end)) row.failed_in = counting;
   if (entry_.version >= kApplyVersionOfLateAcks) row.died_in = counting;
-  Announce(task, storage::v1::MEMBER_STATE_DEAD);
+  TellSets(task, storage::v1::MEMBER_STATE_DEAD);
 }
 
 void Memberships::Revive(const Task& task) {
@@ -123,7 +123,7 @@ void Memberships::Revive(const Task& task) {
   const uint64_t failed_in = std::exchange(row.failed_in, 0);
   if (row.member_of == 0) row.member_of = sets_.Rejoin(failed_in);
   if (row.member == 0 || entry_.Planted(PlantedBug::kRedrivenNotCounted)) return;
-  Announce(task, storage::v1::MEMBER_STATE_PENDING);
+  TellSets(task, storage::v1::MEMBER_STATE_PENDING);
   for (const uint64_t set : {row.listed_in, died_in}) {
     if (row.member_of == 0 && IsCountedBy(set, row.member)) row.member_of = set;
   }
@@ -134,7 +134,7 @@ void Memberships::End(const Task& task, LeaseEnd end) {
   const uint64_t set = std::exchange(row.member_of, 0);
   if (set != row.listed_in) sets_.Leave(set, end);
   if (row.member == 0 && task.queue.row.had_members) records_.ForgetId(task.queue.row.number, task.id);
-  Announce(task, end == LeaseEnd::kAcked ? storage::v1::MEMBER_STATE_DONE : storage::v1::MEMBER_STATE_CANCELLED);
+  TellSets(task, end == LeaseEnd::kAcked ? storage::v1::MEMBER_STATE_DONE : storage::v1::MEMBER_STATE_CANCELLED);
   if (row.ends_set) sets_.NoteEndOfFollowUp(row.member);
   // It keeps its number, so that a set recognises it in a duplicate.
   row.listed_in = 0;
@@ -146,7 +146,7 @@ void Memberships::LetGo(TaskRow* row) {
   row->shared = row->wanted_alone = row->ends_set = false;
 }
 
-void Memberships::Announce(const Task& task, MemberState state) {
+void Memberships::TellSets(const Task& task, MemberState state) {
   const TaskRow& row = *task.row;
   if (row.member == 0) return;
   MemberRecord record;

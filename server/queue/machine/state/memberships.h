@@ -64,7 +64,7 @@ class Memberships {
   void Step();
 
  private:
-  void Announce(const Task& task, storage::v1::MemberState state);
+  void TellSets(const Task& task, storage::v1::MemberState state);
   // Whether the set is unfinished, and has this member.
   bool IsCountedBy(uint64_t set, uint64_t member);
   std::vector<uint64_t> FindSharers(uint64_t member, uint64_t from, size_t sets_max);

@@ -79,7 +79,7 @@ void SetBook::ReleaseParent(SetState* set) {
 }
 
 void SetBook::Recount(SetState* set, MemberState before, MemberState after) {
-  if (set->finished()) return;  // its follow-up task has been told the counts
+  if (set->finished()) return;  // its follow-up task has the final counts
   const bool had_failed = HasFailed(*set);
   AddToCount(before, -1, set);
   AddToCount(after, 1, set);
