@@ -48,7 +48,7 @@ class CommandLine {
     app_.footer(kCommandFooter);  // subcommands copy it when they are added
     for (const auto declare :
          {DeclareEnqueue, DeclareWork, DeclareStatus, DeclareHealth, DeclareQueue, DeclareWorker, DeclareTask,
-          DeclareSet, DeclareGroup, DeclareSchedule, DeclareDlq, DeclareFailure, DeclareExport, DeclareApply,
+          DeclareGroup, DeclareSchedule, DeclareDlq, DeclareFailure, DeclareSet, DeclareExport, DeclareApply,
           DeclareOutbox, DeclareCluster, DeclareBench, DeclareInspect, DeclareCompletion}) {
       declare(fila);
     }

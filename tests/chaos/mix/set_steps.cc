@@ -191,7 +191,7 @@ void ASetRecovers(Story& s) {
 }
 
 void SetsShareATask(Story& s) {
-  s.Call("OpenSet", "name: '$q-first' queue: '$q-never'");
+  s.Call("OpenSet", "queue: '$q-never' name: '$q-first'");
   s.Call("OpenSet", kOpenOwnSet);
   Add(s, "shared", "set: '$q-first'");
   s.Call("Enqueue", "task { task_id: 'shared' set: '$q' }")
