@@ -216,13 +216,16 @@ std::vector<SetChange> SetSender::NextOpens() {
     Marks& marks = round_.sets[name];
     const int64_t id = entry->first;
     const int64_t earlier = LastBefore(marks.waiting_opens, id);
-    const std::optional<Obstacle> of_parent = ObstacleOf(parent, id);
+    // Behind a refused open of its name, its members would be refused, and it would leave an empty set.
+    const bool follows_refusal = ObstacleOf(name, id).value_or(Obstacle()).refused;
+    const std::string& decisive = follows_refusal ? name : parent;
+    const std::optional<Obstacle> obstacle = ObstacleOf(decisive, id);
     if (is_first && earlier != kBeforeAllRows) {
       WaitFor(open.row, {.id = earlier});
-    } else if (Admit(open.row, parent)) {
+    } else if (Admit(open.row, decisive)) {
       unsettled.insert(name);
       next.push_back(std::move(open));
-    } else if (of_parent.has_value() && of_parent->refused) {
+    } else if (obstacle.has_value() && obstacle->refused) {
       marks.waiting_opens.erase(id);
       marks.refused_opens.insert(id);
     }

@@ -202,6 +202,17 @@ class Refusals(SetCase):
         self.outbox.drain()
         self.assertEqual((self.state(), self.outbox.errors()), (("closed", 1), []))
 
+    def test_a_refused_open_without_a_close_spoils_one_batch_and_leaves_no_empty_set(self) -> None:
+        self.commit(self.opens(priority=10))
+        self.outbox.relay()
+        self.outbox.drain()
+        self.commit(self.opens(), self.member(), self.closes())
+        self.outbox.drain()
+        self.assertEqual(self.outbox.errors()[1:], [f"its set was not opened: see row {row}" for row in (1, 2, 2)])
+        self.commit(self.opens(priority=1), self.member(), self.closes())
+        self.outbox.drain()
+        self.assertEqual((self.state(), len(self.outbox.errors())), (("closed", 1), 4))
+
     def test_the_rows_of_a_refused_open_leave_the_other_set_alone(self) -> None:
         NODE.fila("set", "open", self.name, "--queue", "other")
         self.commit(self.opens(), self.member(), self.opens(open_set=f"{self.name}-inner", set=self.name),

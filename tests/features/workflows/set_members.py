@@ -106,7 +106,8 @@ class SetMembers(SetCase):
         for name in "inner", "outer":
             c.fila("set", "close", name)
         self.reject("deep")
-        self.assertEqual((c.counts("inner"), c.counts("outer")), (("FAILED", 0, 0, 1), ("CLOSED", 1, 0, 0)))
+        self.assertEqual((c.counts("inner"), c.counts("outer")), (("FAILED", 0, 0, 1), ("FAILED", 0, 0, 1)))
+        self.assertIn("Accept their failures first", c.run("set", "close", "outer", "--accept-failures").stderr)
         self.assertEqual([one["inner_set"] for one in c.json("set", "members", "outer")], ["inner"])
         self.assertEqual(c.fila("set", "redrive", "outer"), "redrove 1 member\n")
         self.finish("deep")

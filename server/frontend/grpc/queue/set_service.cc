@@ -49,13 +49,23 @@ storage::v1::ChangeSetCommand* BeginSetChange(const storage::v1::SetPage& found,
   return change;
 }
 
+Error SetHasInnerSets() {
+  return {
+      .code = grpc::StatusCode::FAILED_PRECONDITION,
+      .reason = "SET_HAS_INNER_SETS",
+      .message = "Sets inside this one have not finished. Accept their failures first; `fila set members` lists them."};
+}
+
 grpc::Status CloseSet(const storage::v1::SetPage& found, const v1::CloseSetRequest& request,
                       storage::v1::Command* command) {
   const storage::v1::SetState& set = found.sets(0);
   if (set.from_outbox() && !set.closed() && !request.force()) return ToGrpcStatus(SetFromOutbox(set.name()));
+  const bool accepts = request.accept_failures() && set.require_success();
+  // They would keep what they have inherited, and this set would finish without their work.
+  if (accepts && set.inner_sets() > 0 && !set.finished()) return ToGrpcStatus(SetHasInnerSets());
   storage::v1::ChangeSetCommand* change = BeginSetChange(found, command);
   change->set_close(true);
-  change->set_accept_failures(request.accept_failures() && set.require_success());
+  change->set_accept_failures(accepts);
   return grpc::Status::OK;
 }
 
