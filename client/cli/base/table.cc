@@ -47,14 +47,14 @@ std::string Table(std::vector<std::vector<std::string>> rows, Numbers numbers) {
   return table;
 }
 
-std::string SparseTable(std::vector<std::vector<std::string>> rows, int optional_columns) {
+std::string SparseTable(std::vector<std::vector<std::string>> rows, int optional_columns, Numbers numbers) {
   const auto columns = std::ssize(rows.front());
   for (auto column = columns - 1; column >= columns - optional_columns; --column) {
     if (!std::all_of(rows.begin() + 1, rows.end(), [column](const auto& row) { return row.begin()[column] == "-"; }))
       continue;
     for (std::vector<std::string>& row : rows) row.erase(row.begin() + column);
   }
-  return Table(std::move(rows));
+  return Table(std::move(rows), numbers);
 }
 
 std::string Rate(double per_second) { return absl::StrFormat("%.*f", per_second < 9.95 ? 1 : 0, per_second); }

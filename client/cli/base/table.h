@@ -17,7 +17,8 @@ enum class Numbers { kRight, kLeft };
 std::string Table(std::vector<std::vector<std::string>> rows, Numbers numbers = Numbers::kRight);
 
 // The same, but leaves out each of the last `optional_columns` if it has only "-".
-std::string SparseTable(std::vector<std::vector<std::string>> rows, int optional_columns);
+std::string SparseTable(std::vector<std::vector<std::string>> rows, int optional_columns,
+                        Numbers numbers = Numbers::kRight);
 
 // Formats an age briefly, such as "3.2s" or "5m10s".
 std::string Age(const google::protobuf::Duration& age);

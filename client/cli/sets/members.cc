@@ -25,47 +25,71 @@ struct MemberSettings {
   bool results = false;
 };
 
-v1::ListSetMembersRequest RequestForMembers(const MemberSettings& settings) {
+v1::ListSetMembersRequest RequestForMembers(const std::string& state) {
   v1::ListSetMembersRequest request;
   request.set_with_results(true);
-  if (settings.state == "pending") request.add_states(v1::SET_MEMBER_STATE_PENDING);
-  if (settings.state == "done" || settings.results) request.add_states(v1::SET_MEMBER_STATE_DONE);
-  if (settings.state == "dead" || settings.state == "failed") request.add_states(v1::SET_MEMBER_STATE_DEAD);
-  if (settings.state == "cancelled" || settings.state == "failed") request.add_states(v1::SET_MEMBER_STATE_CANCELLED);
+  if (state == "pending") request.add_states(v1::SET_MEMBER_STATE_PENDING);
+  if (state == "done") request.add_states(v1::SET_MEMBER_STATE_DONE);
+  if (state == "dead" || state == "failed") request.add_states(v1::SET_MEMBER_STATE_DEAD);
+  if (state == "cancelled" || state == "failed") request.add_states(v1::SET_MEMBER_STATE_CANCELLED);
   return request;
+}
+
+std::string StateOfMember(const v1::SetMember& member) {
+  return absl::AsciiStrToLower(absl::StripPrefix(v1::SetMemberState_Name(member.state()), "SET_MEMBER_STATE_"));
 }
 
 std::vector<std::string> CellsOfMember(const v1::SetMember& member) {
   std::string result(CutText(member.result(), kResultBytesInTable));
   if (result.size() < member.result().size()) result += "…";
   if (!member.result_problem().empty()) result = absl::StrCat("(", member.result_problem(), ")");
-  return {member.task_id(), member.queue(),
-          absl::AsciiStrToLower(absl::StripPrefix(v1::SetMemberState_Name(member.state()), "SET_MEMBER_STATE_")),
+  return {member.task_id(), member.queue(), StateOfMember(member),
           member.inner_set().empty() ? "-" : member.inner_set(),
           result.empty() ? "-" : std::string(absl::StripSuffix(result, "\n"))};
 }
 
+absl::Status CheckHasResult(const v1::SetMember& member) {
+  if (member.state() != v1::SET_MEMBER_STATE_DONE) {
+    return absl::FailedPreconditionError(absl::StrCat("task ", member.task_id(), " has no result: it is ",
+                                                      StateOfMember(member), "; --state done leaves out such members"));
+  }
+  if (member.result_problem().empty()) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat("the result of ", member.task_id(), ": ", member.result_problem()));
+}
+
+// A pipe hides the exit code, and its reader would add up too few results. So this looks before any is printed.
+absl::Status CheckAllAreDone(const client::SetMembers& members) {
+  v1::ListSetMembersRequest request = RequestForMembers("failed");
+  request.add_states(v1::SET_MEMBER_STATE_PENDING);
+  absl::Status problem;
+  const absl::Status listed = members.List(std::move(request), [&problem](const v1::SetMember& member) {
+    problem = CheckHasResult(member);
+    return false;
+  });
+  return listed.ok() ? problem : listed;
+}
+
 int RunSetMembers(const Common& common, const MemberSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
+  const client::SetMembers members(client, settings.name);
   std::vector<std::vector<std::string>> rows = {{"task", "queue", "state", "inner set", "result"}};
-  absl::Status problem;
+  absl::Status problem = settings.results && settings.state.empty() ? CheckAllAreDone(members) : absl::OkStatus();
   const auto show = [&](const v1::SetMember& member) {
+    if (settings.results) problem = CheckHasResult(member);
+    if (!problem.ok()) return false;
     if (common.format == Format::kJson) {
       console.out << Print(ToJson(member)) << '\n';
-    } else if (!settings.results) {
-      rows.push_back(CellsOfMember(member));
-    } else if (!member.result_problem().empty()) {
-      problem = absl::DataLossError(absl::StrCat("the result of ", member.task_id(), ": ", member.result_problem()));
-    } else {
+    } else if (settings.results) {
       console.out << DataForOut(console, member.result()) << (member.result().ends_with('\n') ? "" : "\n");
+    } else {
+      rows.push_back(CellsOfMember(member));
     }
-    return problem.ok() && console.out.good();
+    return console.out.good();
   };
-  const absl::Status listed = client::SetMembers(client, settings.name).List(RequestForMembers(settings), show);
-  problem.Update(listed);
+  if (problem.ok()) problem.Update(members.List(RequestForMembers(settings.state), show));
   if (!problem.ok()) return FailNamed(console, "set members", problem);
   const bool has_table = common.format == Format::kPeople && !settings.results;
-  problem = Write(console.out, has_table ? SparseTable(std::move(rows), 2) : "");
+  problem = Write(console.out, has_table ? SparseTable(std::move(rows), 2, Numbers::kLeft) : "");
   return problem.ok() ? kExitDone : Fail(console, "set members", problem);
 }
 
@@ -110,10 +134,12 @@ void DeclareSetMembers(Command set) {
     return command;
   };
   const Command members = add("members", "list a set's members, with their results", RunSetMembers);
-  const Option state = members.Choice("--state", to.state, "only these; failed means dead or cancelled",
-                                      {"pending", "done", "failed", "dead", "cancelled"});
-  members.Flag("--results", to.results, "print only the results of the members that are done, each on a new line")
-      .Excludes(state);
+  members.Choice("--state", to.state, "only these; failed means dead or cancelled",
+                 {"pending", "done", "failed", "dead", "cancelled"});
+  members.Flag("--results", to.results, "print only the results, each on a new line; fails if a member has none");
+  members.Check([&to](const Console&) {
+    return !to.results || to.state.empty() || to.state == "done" ? "" : "--results: only done members have results";
+  });
   add("cancel", "cancel a set's pending members, also those of inner sets; they count as failed", RunSetCancel);
   add("redrive", "redrive a set's dead members, also those of inner sets", RunSetRedrive);
 }

@@ -42,6 +42,23 @@ class SetMembers(SetCase):
         wait_until("the result is gone",
                    lambda: http(f"{c.url(1)}/v1/queues/brief/tasks:wait", {"task_id": "a"})[0] == 404)
 
+    def test_results_are_printed_only_if_every_member_has_one(self) -> None:
+        c = self.cluster
+        self.open("partial")
+        c.add("partial", "good", set="partial")
+        self.finish("partial")
+        c.add("partial", "bad", set="partial")
+        for state in "pending", "dead":
+            for options in (), ("--json",):
+                failed = c.run("set", "members", "partial", "--results", *options)
+                self.assertEqual(failed.returncode, 1)
+                self.assertNotIn("good", failed.stdout.lower())
+                self.assertIn(f"task bad has no result: it is {state}; --state done leaves out", failed.stderr)
+            self.assertEqual(c.fila("set", "members", "partial", "--results", "--state", "done"), "GOOD\n")
+            if state == "pending":
+                self.reject("partial")
+        self.assertEqual(c.run("set", "members", "partial", "--results", "--state", "dead").returncode, 2)
+
     def test_sets_wait_for_a_task_that_they_share_and_all_get_its_result(self) -> None:
         c = self.cluster
         for name in "first", "second":
