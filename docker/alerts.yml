@@ -393,6 +393,13 @@ groups:
         annotations:
           summary: "an open set is idle, and will be abandoned without its follow-up in queue {{ $labels.queue }}. Find it with fila set list, and close it"
           runbook: "docs/operate/troubleshooting.md#my-set-does-not-finish"
+      - alert: FilaSetFailed
+        expr: max by (job, namespace, cluster, queue) (max_over_time(fila_queue_failed_sets[2m]))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "a set has failed, so its follow-up in queue {{ $labels.queue }} does not come. Find it with fila set list, and redrive its members"
+          runbook: "docs/operate/troubleshooting.md#my-set-does-not-finish"
       - alert: FilaQueuesNotJudged
         expr: max by (job, namespace, cluster) (fila_health_incomplete) == 1
         for: 15m

@@ -19,6 +19,7 @@ struct Stalls {
   Figures snoozed_seconds;
   Figures debounced_seconds;
   Figures set_idle_ratio;
+  Figures failed_sets;
   Figures paused_schedules;
   // By what was searched: 1 if only a part of it was seen, else 0.
   Figures partial;

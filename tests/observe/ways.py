@@ -460,6 +460,15 @@ def open_set(stage: Stage) -> Steps:
     yield
 
 
+@Way("A set requires success, and a member stays failed")
+def failed_set(stage: Stage) -> Steps:
+    stage.fila("set", "open", "album", "zip", "--queue", QUEUE, "--require-success")
+    stage.add(5, "photos", set="album")
+    stage.fila("set", "close", "album")
+    stage.fila("set", "cancel", "album")
+    yield
+
+
 @Way("There are too many queues to judge them all", queue="")
 def too_many_queues(stage: Stage) -> Steps:
     for batch in range(101):

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "server/common/tasks/set_states.h"
 #include "server/queue/views/stall_views.h"
 #include "server/queue/views/views.h"
 
@@ -54,7 +55,7 @@ class StallSurvey {
 
   metrics::Stalls Finish() && {
     for (Figures* figures : {&found_.leased_seconds, &found_.snoozed_seconds, &found_.debounced_seconds,
-                             &found_.set_idle_ratio, &found_.paused_schedules}) {
+                             &found_.set_idle_ratio, &found_.failed_sets, &found_.paused_schedules}) {
       KeepHighestFigures(figures);
     }
     return std::move(found_);
@@ -74,6 +75,7 @@ class StallSurvey {
 
   std::string Add(const storage::v1::SetPage& page) {
     for (const storage::v1::SetState& set : page.sets()) {
+      if (HasFailed(set)) ++found_.failed_sets[set.queue()];
       if (set.closed() || set.forget_us() == 0) continue;
       const absl::Duration allowed = absl::Microseconds(set.abandon_after_us());
       const absl::Duration idle = allowed - absl::Microseconds(set.forget_us() - now_us_);

@@ -1,6 +1,6 @@
 // Searches the task state for work that stands still although nothing fails: handlers that hang, tasks that are
-// postponed again and again, sets that nobody closes, and paused schedules. Only the user knows how long is too long,
-// so this reports figures, and the alert rules have the limits.
+// postponed again and again, sets that nobody closes or mends, and paused schedules. Only the user knows how long is
+// too long, so this reports figures, and the alert rules have the limits.
 #ifndef FILA_SERVER_NODE_READS_STALL_SURVEY_H_
 #define FILA_SERVER_NODE_READS_STALL_SURVEY_H_
 
