@@ -105,28 +105,27 @@ SELECT * FROM $0 AS own WHERE CASE
   WHEN starts_with(waits_for, '$5') THEN $6 ELSE true END))";
 
 // The kinds are those of SetMark. A close that has no error yet will be refused if an open before it is, and only then
-// does it matter. Names are looked up in a JSON object, which is fast with any plan.
+// does it matter.
 constexpr char kSetMarksSql[] = R"(
-SELECT id, coalesce(options->>'open_set', options->>'close_set'),
+SELECT id, set_name,
        CASE WHEN options->>'open_set' IS NULL THEN CASE WHEN error IS NULL THEN 4 ELSE 3 END
-            WHEN error IS NOT NULL OR id = ANY('{$6}') THEN 2 WHEN starts_with(waits_for, '$3') THEN 1 ELSE 0 END
+            WHEN error IS NOT NULL OR id = ANY('{$5}') THEN 2 WHEN starts_with(waits_for, '$2') THEN 1 ELSE 0 END
 FROM $0 AS own
-WHERE id <= $2 AND may_change_set
-  AND (SELECT jsonb_object(ARRAY[$1])) ? coalesce(options->>'open_set', options->>'close_set')
-  AND (error IS NULL OR CASE WHEN options->>'open_set' IS NULL THEN starts_with(error, '$4') ELSE NOT $5 END)
+WHERE id <= $1
+  AND (error IS NULL OR CASE WHEN options->>'open_set' IS NULL THEN starts_with(error, '$3') ELSE NOT $4 END)
 ORDER BY id)";
 
-// Ids say nothing about the order of commits, or even of one statement's rows. So this reads the whole table.
+// Ids say nothing about the order of commits, or even of one statement's rows. So this reads all rows of the sets.
 constexpr char kHoldersSql[] = R"(
 WITH closes AS MATERIALIZED (SELECT jsonb_object(ARRAY[$1]) AS ids),
      ends AS MATERIALIZED (SELECT jsonb_object(ARRAY[$2])),
      last_closes AS MATERIALIZED (SELECT jsonb_object(ARRAY[$3]))
 SELECT name, max(id), max(id) FILTER (WHERE error IS NOT NULL) FROM (
-  SELECT options->>'set' AS name, id, error FROM $0 AS own
+  SELECT set_name AS name, id, error FROM $0 AS own
   UNION ALL
-  SELECT options->>'open_set', id, error FROM $0 AS own WHERE may_change_set AND error IS NULL) AS named
-WHERE (TABLE closes) ? name AND (error IS NULL OR id > ((TABLE ends)->>name)::bigint AND $4 AND NOT (
-  starts_with(error, '$5') AND id BETWEEN ((TABLE closes)->>name)::bigint AND ((TABLE last_closes)->>name)::bigint))
+  SELECT set_name, id, error FROM $6 AS own WHERE options->>'open_set' IS NOT NULL AND error IS NULL) AS named
+WHERE error IS NULL OR id > ((TABLE ends)->>name)::bigint AND $4 AND NOT (
+  starts_with(error, '$5') AND id BETWEEN ((TABLE closes)->>name)::bigint AND ((TABLE last_closes)->>name)::bigint)
 GROUP BY 1)";
 
 // Does to the rows what a read does: to a thousand at once, and to each of them if that fails. It stops after a second.
@@ -349,13 +348,13 @@ absl::StatusOr<std::vector<OutboxTable::SetMark>> OutboxTable::FindSetMarks(cons
                                                                             int64_t last) {
   std::vector<std::string> names;
   names.reserve(sets.size());
-  for (const std::string& set : sets) names.push_back(database_.Literal(set) + ",''");
+  for (const std::string& set : sets) names.push_back(database_.Literal(set));
   std::vector<int64_t> unmarked;
   for (const auto& [id, fate] : resisting_) {
     if (fate.kind == RowFate::Kind::kRefused) unmarked.push_back(id);
   }
   const auto found =
-      database_.Run(absl::Substitute(kSetMarksSql, shape_.Rows(), absl::StrJoin(names, ","), last, kSetWaits,
+      database_.Run(absl::Substitute(kSetMarksSql, shape_.RowsOfSets(Naming::kOpenOrClose, names), last, kSetWaits,
                                      kOpenWasRefused, WasRelayedSql("error"), absl::StrJoin(unmarked, ",")));
   if (!found.ok()) return found.status();
   std::vector<SetMark> marks;
@@ -367,15 +366,17 @@ absl::StatusOr<std::vector<OutboxTable::SetMark>> OutboxTable::FindSetMarks(cons
 
 absl::StatusOr<std::map<std::string, OutboxTable::Holder>> OutboxTable::FindHolders(
     const std::map<std::string, Close>& closes) {
-  std::vector<std::string> ids, ends, last_closes;
+  std::vector<std::string> names, ids, ends, last_closes;
   for (const auto& [set, close] : closes) {
-    ids.push_back(absl::StrCat(database_.Literal(set), ",'", close.id, "'"));
-    ends.push_back(absl::StrCat(database_.Literal(set), ",'", close.refused_after, "'"));
-    last_closes.push_back(absl::StrCat(database_.Literal(set), ",'", close.last_close, "'"));
+    const std::string& name = names.emplace_back(database_.Literal(set));
+    ids.push_back(absl::StrCat(name, ",'", close.id, "'"));
+    ends.push_back(absl::StrCat(name, ",'", close.refused_after, "'"));
+    last_closes.push_back(absl::StrCat(name, ",'", close.last_close, "'"));
   }
   const auto found =
-      database_.Run(absl::Substitute(kHoldersSql, shape_.Rows(), absl::StrJoin(ids, ","), absl::StrJoin(ends, ","),
-                                     absl::StrJoin(last_closes, ","), HoldsCloseSql("error"), kOpenWasRefused));
+      database_.Run(absl::Substitute(kHoldersSql, shape_.RowsOfSets(Naming::kMember, names), absl::StrJoin(ids, ","),
+                                     absl::StrJoin(ends, ","), absl::StrJoin(last_closes, ","), HoldsCloseSql("error"),
+                                     kOpenWasRefused, shape_.RowsOfSets(Naming::kOpenOrClose, names)));
   if (!found.ok()) return found.status();
   std::map<std::string, Holder> holders;
   for (int i = 0; i < found->size(); ++i) {

@@ -97,7 +97,8 @@ UNION ALL
 SELECT format('the index %s belongs to the table %s; drop it, and run the SQL of fila outbox schema again',
               indexrelid::regclass, indrelid::regclass)
 FROM pg_class AS own JOIN pg_class AS named USING (relnamespace) JOIN pg_index ON indexrelid = named.oid
-WHERE own.oid = $0 AND own.relkind <> 'v' AND named.relname IN ('fila_outbox_waiting', 'fila_outbox_sets')
+WHERE own.oid = $0 AND own.relkind <> 'v'
+  AND named.relname IN ('fila_outbox_waiting', 'fila_outbox_sets', 'fila_outbox_members')
   AND indrelid <> own.oid AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = own.oid AND indpred IS NOT NULL))";
 
 // A user who may update or delete rows is probably meant to be a relay.

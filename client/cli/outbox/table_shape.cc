@@ -26,9 +26,24 @@ constexpr char kCreateOutboxSql[] = R"(CREATE TABLE IF NOT EXISTS $0fila_outbox 
   CONSTRAINT fila_outbox_one_payload CHECK (payload IS NULL OR payload_bytes IS NULL)
 );
 CREATE INDEX IF NOT EXISTS fila_outbox_waiting ON $0fila_outbox (queue, id) WHERE error IS NULL;
-CREATE INDEX IF NOT EXISTS fila_outbox_sets ON $0fila_outbox (id) WHERE $1;
+CREATE INDEX IF NOT EXISTS fila_outbox_sets ON $0fila_outbox
+  ($1)
+  WHERE $2;
+CREATE INDEX IF NOT EXISTS fila_outbox_members ON $0fila_outbox ($3)
+  WHERE $4;
 GRANT USAGE ON SEQUENCE $0fila_outbox_id_seq TO PUBLIC;
 )";
+
+// Both are valid for any type of `options`, so that a migration can change it. `left` keeps a bad row insertable.
+struct SetIndex {
+  const char* key;
+  const char* condition;
+};
+constexpr SetIndex kIndexOfSets = {
+    "left(coalesce(options::text::jsonb->>'open_set', options::text::jsonb->>'close_set'), 81)",
+    R"(strpos(options::text, '_set"') > 0)"};
+constexpr SetIndex kIndexOfMembers = {"left(options::text::jsonb->>'set', 81)",
+                                      R"(strpos(options::text, '"set"') > 0)"};
 
 constexpr char kInspectOutboxSql[] = R"(
 SELECT attname, coalesce(base.typname, own.typname), format_type(atttypid, atttypmod), attnotnull, atttypmod,
@@ -37,7 +52,8 @@ SELECT attname, coalesce(base.typname, own.typname), format_type(atttypid, attty
        relhastriggers OR relhasrules OR relhassubclass OR EXISTS (
          SELECT FROM pg_constraint WHERE conrelid = class.oid AND contype NOT IN ('p', 'n')
            AND NOT (convalidated AND conname = 'fila_outbox_one_payload')),
-       EXISTS (SELECT FROM pg_class WHERE relname = 'fila_outbox_sets' AND relnamespace = class.relnamespace),
+       (SELECT count(*) = 2 FROM pg_index JOIN pg_class AS index ON index.oid = indexrelid
+        WHERE indrelid = class.oid AND indisvalid AND index.relname IN ('fila_outbox_sets', 'fila_outbox_members')),
        relkind = 'v'
 FROM pg_class AS class JOIN pg_attribute ON attrelid = class.oid AND attnum > 0 AND NOT attisdropped
   JOIN pg_type AS own ON own.oid = atttypid LEFT JOIN pg_type AS base ON base.oid = own.typbasetype
@@ -101,15 +117,33 @@ std::string WhyUnusable(const WantedColumn& wanted, const FoundColumn& found) {
 std::string OutboxName(const std::string& schema) { return SchemaPrefix(schema) + "fila_outbox"; }
 
 std::string OutboxSchemaSql(const std::string& schema) {
-  return absl::Substitute(kCreateOutboxSql, SchemaPrefix(schema), kMayChangeSetSql);
+  return absl::Substitute(kCreateOutboxSql, SchemaPrefix(schema), kIndexOfSets.key, kIndexOfSets.condition,
+                          kIndexOfMembers.key, kIndexOfMembers.condition);
 }
 
 std::string TableShape::Rows() const {
   return absl::StrCat(
       "(SELECT id, queue::text, payload::text, payload_bytes, task_id::text, created_at, error::text, waits_for::text,",
       options_are_jsonb ? "options" : absl::Substitute(kOptionsFromTextSql, kOptionsAreNoJson), " AS options,",
-      options_are_jsonb ? "pg_column_size(options)" : "octet_length(options::text)", " AS options_bytes,",
-      has_index_of_sets ? kMayChangeSetSql : "true", " AS may_change_set FROM ", name, ")");
+      options_are_jsonb ? "pg_column_size(options)" : "octet_length(options::text)", " AS options_bytes FROM ", name,
+      ")");
+}
+
+// OFFSET keeps the planner on the index, whatever its statistics say. Without the index, one scan looks each row's set
+// up in a JSON object.
+std::string TableShape::RowsOfSets(Naming naming, const std::vector<std::string>& literals) const {
+  const bool of_members = naming == Naming::kMember;
+  const std::string names = absl::StrCat("ARRAY[", absl::StrJoin(literals, ","), "]::text[]");
+  if (has_indexes_of_sets) {
+    const SetIndex& index = of_members ? kIndexOfMembers : kIndexOfSets;
+    return absl::Substitute(
+        "(SELECT * FROM unnest($0) AS set_name, LATERAL (SELECT * FROM $1 AS typed WHERE $2 AND $3 = set_name OFFSET 0)"
+        " AS found)",
+        names, Rows(), index.condition, index.key);
+  }
+  return absl::Substitute("(SELECT *, $2 AS set_name FROM $1 AS typed WHERE (SELECT jsonb_object($0, $0)) ? ($2))",
+                          names, Rows(),
+                          of_members ? "options->>'set'" : "coalesce(options->>'open_set', options->>'close_set')");
 }
 
 absl::StatusOr<TableShape> InspectOutbox(Database& database, const std::string& schema) {
@@ -147,7 +181,7 @@ absl::StatusOr<TableShape> InspectOutbox(Database& database, const std::string& 
   shape.created_at_has_zone = columns["created_at"].base_type == "timestamptz";
   shape.id_has_default = columns["id"].has_default;
   shape.queue_can_be_null = !columns["queue"].not_null;
-  shape.has_index_of_sets = found->Text(0, 10) == "t";
+  shape.has_indexes_of_sets = shape.options_are_jsonb && found->Text(0, 10) == "t";
   shape.can_resist = found->Text(0, 9) == "t";
   return shape;
 }

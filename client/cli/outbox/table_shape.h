@@ -12,8 +12,9 @@ namespace fila::cli {
 
 // The start of `error`, if the column `options` is not of type jsonb and can't be cast to it.
 inline constexpr char kOptionsAreNoJson[] = "options is not valid JSON: ";
-// True for each row that opens or closes a set, and for few others. It is valid for any type of `options`.
-inline constexpr char kMayChangeSetSql[] = R"(strpos(options::text, '_set"') > 0)";
+
+// How a row names a set.
+enum class Naming { kOpenOrClose, kMember };
 
 // The table's name for SQL. Without a schema, the search_path decides.
 std::string OutboxName(const std::string& schema);
@@ -21,8 +22,10 @@ std::string OutboxName(const std::string& schema);
 std::string OutboxSchemaSql(const std::string& schema);
 
 struct TableShape {
-  // A subquery with the table's columns in their usual types, and with options_bytes and may_change_set.
+  // A subquery with the table's columns in their usual types, and with options_bytes.
   std::string Rows() const;
+  // The same for the rows that name one of these sets, with that as set_name. `literals` differ, and are SQL.
+  std::string RowsOfSets(Naming naming, const std::vector<std::string>& literals) const;
 
   std::string name;                        // for SQL
   std::string oid = {};                    // empty if there is no such table
@@ -34,7 +37,7 @@ struct TableShape {
   bool created_at_has_zone = true;
   bool id_has_default = true;
   bool queue_can_be_null = false;
-  bool has_index_of_sets = false;
+  bool has_indexes_of_sets = false;
   bool can_resist = false;  // a trigger, rule or constraint may keep a row from being changed or deleted
 };
 

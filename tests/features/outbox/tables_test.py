@@ -65,7 +65,7 @@ class Columns(Case):
             self.assertAlmostEqual(self.seconds_until("due_time", zone.replace("/", "-")), 3300, delta=120)
 
     def test_the_table_of_the_last_release_takes_sets(self) -> None:
-        self.outbox.sql("DROP INDEX fila_outbox_sets; ALTER TABLE fila_outbox DROP id, "
+        self.outbox.sql("DROP INDEX fila_outbox_sets, fila_outbox_members; ALTER TABLE fila_outbox DROP id, "
                         "ADD id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY")
         for queue, key in (f"z-{self.queue}", "open_set"), (self.queue, "set"), (f"z-{self.queue}", "close_set"):
             self.outbox.add(queue, key, {key: self.queue})
@@ -148,7 +148,8 @@ class BadRows(Case):
         self.assertNotIn("the database works again", relay.log())
 
     def test_text_that_is_no_json_refuses_only_its_row_and_holds_its_set(self) -> None:
-        self.outbox.sql("ALTER TABLE fila_outbox ALTER options TYPE text")
+        self.outbox.sql("ALTER TABLE fila_outbox ALTER options TYPE text;"
+                        "DROP INDEX fila_outbox_sets, fila_outbox_members")  # they would refuse the INSERT
         self.outbox.add(f"z-{self.queue}", "", {"open_set": self.queue})
         self.outbox.sql("INSERT INTO fila_outbox (queue, options) VALUES (%s, %s)", self.queue,
                         f'{{"set": "{self.queue}",')
@@ -227,8 +228,8 @@ class Problems(Case):
         self.assertCountEqual(self.outbox.status()["problems"], [
             f"{user} may insert, but can't draw an id; run {grant}",
             *(f"the index fila_outbox_{name} belongs to the table old; drop it, and run the SQL of fila outbox schema "
-              "again" for name in ("waiting", "sets"))])
-        self.outbox.sql(f"{grant}; DROP INDEX fila_outbox_waiting, fila_outbox_sets; {schema}")
+              "again" for name in ("waiting", "sets", "members"))])
+        self.outbox.sql(f"{grant}; DROP INDEX fila_outbox_waiting, fila_outbox_sets, fila_outbox_members; {schema}")
         self.assertEqual(self.outbox.status()["problems"], [])
 
     def test_a_table_that_the_user_cannot_read_is_no_problem(self) -> None:
@@ -275,7 +276,7 @@ class Tools(Case):
         outbox.add(self.queue, "hello")
         outbox.relay()
         self.assertEqual((outbox.take(self.queue, 1), outbox.status()["problems"]), (["hello"], []))
-        self.assertEqual(outbox.sql("SELECT count(*) FROM pg_indexes WHERE tablename = 'fila_outbox'"), [(3,)])
+        self.assertEqual(outbox.sql("SELECT count(*) FROM pg_indexes WHERE tablename = 'fila_outbox'"), [(4,)])
 
     def python(self, program: str) -> str:
         (self.folder / "program.py").write_text(program)
