@@ -114,10 +114,12 @@ class Round:
     def backlog(self, kind: str, *filling: str, times: float = 1) -> Backlog:
         tasks = math.ceil(times * self.setup.backlog)
         groups = ("--groups", tasks // TASKS_OF_GROUP)
-        options = {"plain": (), "priorities": ("--priorities", 10)}.get(kind, groups)
+        options = {"plain": (), "priorities": ("--priorities", 10), "set": ("--set", "all")}.get(kind, groups)
         settings = {"ordered": ("--ordered-groups", "yes"), "rates": ("--rate-per-group", 20, "--burst-per-group", 1)}
         with self.cluster() as cluster:
             cluster.fila("queue", "create", "bulk", *settings.get(kind, ()))
+            if kind == "set":
+                cluster.fila("set", "open", "all", "--queue", "after")
             return Backlog(bulk(cluster, tasks, *options, *filling), bulk(cluster, tasks, "--drain"))
 
     @functools.cache

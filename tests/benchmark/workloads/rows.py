@@ -115,6 +115,8 @@ ROWS = [
     drain("groups", "unordered groups", 0.6),
     drain("rates", "groups with a rate", 0.5),
     drain("priorities", "ten priorities", 0.8),
+    drain("set", "the members of one set"),
+    Row("set-add", "adding them", "plain tasks", None, lambda r: Found(r.backlog("set").add, r.backlog("plain").add)),
     drain("groups", "unordered groups, filled at random", at_random=True),
     drain("rates", "groups with a rate, filled at random", at_random=True),
     Row("random-groups-add", "adding to random groups", "plain tasks", None,

@@ -34,6 +34,7 @@ var (
 	randomGroups = flag.Bool("random-groups", false, "choose each task's group at random instead of in turn")
 	priorities   = flag.Int("priorities", 1, "spread the tasks over this many priorities")
 	randomIDs    = flag.Bool("random-ids", false, "give each task a random id")
+	set          = flag.String("set", "", "make the tasks members of this open set")
 	payloadBytes = flag.Int("payload-bytes", 256, "size of each payload")
 )
 
@@ -78,6 +79,7 @@ func makeTasks(first, end int) []*fila.NewTask {
 	for number := first; number < end; number++ {
 		task := &fila.NewTask{Payload: payloads[:*payloadBytes], Priority: uint32(number % max(1, *priorities))}
 		payloads = payloads[*payloadBytes:]
+		task.Set = *set
 		if *groups > 0 {
 			task.Group = "group-" + strconv.Itoa(groupOf(number))
 		}
