@@ -143,8 +143,9 @@ int RunSetList(const Common& common, Console& console) {
 int RunSetDelete(const Common& common, const SetSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
   const auto before = client::Client(OptionsForNotes(common)).GetSet(ForSet<v1::GetSetRequest>(settings));
-  const int exit_code = Report<v1::DeleteSetResponse>(common, console, "set delete",
-                                                      client.DeleteSet(ForSet<v1::DeleteSetRequest>(settings)),
+  auto request = ForSet<v1::DeleteSetRequest>(settings);
+  request.set_force(settings.force);
+  const int exit_code = Report<v1::DeleteSetResponse>(common, console, "set delete", client.DeleteSet(request),
                                                       [](const auto&) { return "deleted\n"; });
   if (exit_code == kExitDone && before.ok() && before->set().state() == v1::SET_STATE_FINISHED) {
     Note(console, "it had finished, so its follow-up task was added; to see that: fila task get --queue ",
@@ -190,7 +191,8 @@ void DeclareSet(Command fila) {
   add("wait", "wait until a set has finished or failed; exit code 1 if a member failed", RunSetWait);
   set.Add("list", "show all sets", RunSetList);
   DeclareSetMembers(set);
-  add("delete", "forget a set and its results, without adding its follow-up task; its members stay", RunSetDelete);
+  add("delete", "forget a set and its results, without adding its follow-up task; its members stay", RunSetDelete)
+      .Flag("--force", to.force, "also let an outbox use the name again, although the set was never closed");
 }
 
 }  // namespace fila::cli

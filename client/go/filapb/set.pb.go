@@ -653,7 +653,9 @@ type GetSetResponse struct {
 	// The set.
 	Set *TaskSet `protobuf:"bytes,1,opt,name=set,proto3" json:"set,omitempty"`
 	// The log index that this response reflects.
-	Index         uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	// Only if the set has finished: how long ago.
+	FinishedFor   *durationpb.Duration `protobuf:"bytes,3,opt,name=finished_for,json=finishedFor,proto3" json:"finished_for,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -700,6 +702,13 @@ func (x *GetSetResponse) GetIndex() uint64 {
 		return x.Index
 	}
 	return 0
+}
+
+func (x *GetSetResponse) GetFinishedFor() *durationpb.Duration {
+	if x != nil {
+		return x.FinishedFor
+	}
+	return nil
 }
 
 // Asks for a page of sets.
@@ -834,7 +843,9 @@ func (x *ListSetsResponse) GetIndex() uint64 {
 type DeleteSetRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its name.
-	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Let an outbox open a new set with this name. This also works after the set was deleted or abandoned.
+	Force         bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -874,6 +885,13 @@ func (x *DeleteSetRequest) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *DeleteSetRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
 }
 
 // Answers DeleteSet.
@@ -1440,10 +1458,11 @@ const file_fila_v1_set_proto_rawDesc = "" +
 	"\awarning\x18\x03 \x01(\v2\x14.fila.v1.TaskWarningR\awarning\"_\n" +
 	"\rGetSetRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12:\n" +
-	"\vconsistency\x18\x02 \x01(\x0e2\x18.fila.v1.ReadConsistencyR\vconsistency\"J\n" +
+	"\vconsistency\x18\x02 \x01(\x0e2\x18.fila.v1.ReadConsistencyR\vconsistency\"\x88\x01\n" +
 	"\x0eGetSetResponse\x12\"\n" +
 	"\x03set\x18\x01 \x01(\v2\x10.fila.v1.TaskSetR\x03set\x12\x14\n" +
-	"\x05index\x18\x02 \x01(\x04R\x05index\"\x89\x01\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\x12<\n" +
+	"\ffinished_for\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\vfinishedFor\"\x89\x01\n" +
 	"\x0fListSetsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -1452,9 +1471,10 @@ const file_fila_v1_set_proto_rawDesc = "" +
 	"\x10ListSetsResponse\x12$\n" +
 	"\x04sets\x18\x01 \x03(\v2\x10.fila.v1.TaskSetR\x04sets\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x14\n" +
-	"\x05index\x18\x03 \x01(\x04R\x05index\"&\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\"<\n" +
 	"\x10DeleteSetRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\")\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05force\x18\x02 \x01(\bR\x05force\")\n" +
 	"\x11DeleteSetResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"\xc5\x01\n" +
 	"\tSetMember\x12\x14\n" +
@@ -1565,33 +1585,34 @@ var file_fila_v1_set_proto_depIdxs = []int32{
 	22, // 7: fila.v1.CloseSetResponse.warning:type_name -> fila.v1.TaskWarning
 	23, // 8: fila.v1.GetSetRequest.consistency:type_name -> fila.v1.ReadConsistency
 	2,  // 9: fila.v1.GetSetResponse.set:type_name -> fila.v1.TaskSet
-	23, // 10: fila.v1.ListSetsRequest.consistency:type_name -> fila.v1.ReadConsistency
-	2,  // 11: fila.v1.ListSetsResponse.sets:type_name -> fila.v1.TaskSet
-	1,  // 12: fila.v1.SetMember.state:type_name -> fila.v1.SetMemberState
-	1,  // 13: fila.v1.ListSetMembersRequest.states:type_name -> fila.v1.SetMemberState
-	23, // 14: fila.v1.ListSetMembersRequest.consistency:type_name -> fila.v1.ReadConsistency
-	13, // 15: fila.v1.ListSetMembersResponse.members:type_name -> fila.v1.SetMember
-	3,  // 16: fila.v1.SetService.OpenSet:input_type -> fila.v1.OpenSetRequest
-	5,  // 17: fila.v1.SetService.CloseSet:input_type -> fila.v1.CloseSetRequest
-	7,  // 18: fila.v1.SetService.GetSet:input_type -> fila.v1.GetSetRequest
-	9,  // 19: fila.v1.SetService.ListSets:input_type -> fila.v1.ListSetsRequest
-	11, // 20: fila.v1.SetService.DeleteSet:input_type -> fila.v1.DeleteSetRequest
-	14, // 21: fila.v1.SetService.ListSetMembers:input_type -> fila.v1.ListSetMembersRequest
-	16, // 22: fila.v1.SetService.CancelSetMembers:input_type -> fila.v1.CancelSetMembersRequest
-	18, // 23: fila.v1.SetService.RedriveSetMembers:input_type -> fila.v1.RedriveSetMembersRequest
-	4,  // 24: fila.v1.SetService.OpenSet:output_type -> fila.v1.OpenSetResponse
-	6,  // 25: fila.v1.SetService.CloseSet:output_type -> fila.v1.CloseSetResponse
-	8,  // 26: fila.v1.SetService.GetSet:output_type -> fila.v1.GetSetResponse
-	10, // 27: fila.v1.SetService.ListSets:output_type -> fila.v1.ListSetsResponse
-	12, // 28: fila.v1.SetService.DeleteSet:output_type -> fila.v1.DeleteSetResponse
-	15, // 29: fila.v1.SetService.ListSetMembers:output_type -> fila.v1.ListSetMembersResponse
-	17, // 30: fila.v1.SetService.CancelSetMembers:output_type -> fila.v1.CancelSetMembersResponse
-	19, // 31: fila.v1.SetService.RedriveSetMembers:output_type -> fila.v1.RedriveSetMembersResponse
-	24, // [24:32] is the sub-list for method output_type
-	16, // [16:24] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	20, // 10: fila.v1.GetSetResponse.finished_for:type_name -> google.protobuf.Duration
+	23, // 11: fila.v1.ListSetsRequest.consistency:type_name -> fila.v1.ReadConsistency
+	2,  // 12: fila.v1.ListSetsResponse.sets:type_name -> fila.v1.TaskSet
+	1,  // 13: fila.v1.SetMember.state:type_name -> fila.v1.SetMemberState
+	1,  // 14: fila.v1.ListSetMembersRequest.states:type_name -> fila.v1.SetMemberState
+	23, // 15: fila.v1.ListSetMembersRequest.consistency:type_name -> fila.v1.ReadConsistency
+	13, // 16: fila.v1.ListSetMembersResponse.members:type_name -> fila.v1.SetMember
+	3,  // 17: fila.v1.SetService.OpenSet:input_type -> fila.v1.OpenSetRequest
+	5,  // 18: fila.v1.SetService.CloseSet:input_type -> fila.v1.CloseSetRequest
+	7,  // 19: fila.v1.SetService.GetSet:input_type -> fila.v1.GetSetRequest
+	9,  // 20: fila.v1.SetService.ListSets:input_type -> fila.v1.ListSetsRequest
+	11, // 21: fila.v1.SetService.DeleteSet:input_type -> fila.v1.DeleteSetRequest
+	14, // 22: fila.v1.SetService.ListSetMembers:input_type -> fila.v1.ListSetMembersRequest
+	16, // 23: fila.v1.SetService.CancelSetMembers:input_type -> fila.v1.CancelSetMembersRequest
+	18, // 24: fila.v1.SetService.RedriveSetMembers:input_type -> fila.v1.RedriveSetMembersRequest
+	4,  // 25: fila.v1.SetService.OpenSet:output_type -> fila.v1.OpenSetResponse
+	6,  // 26: fila.v1.SetService.CloseSet:output_type -> fila.v1.CloseSetResponse
+	8,  // 27: fila.v1.SetService.GetSet:output_type -> fila.v1.GetSetResponse
+	10, // 28: fila.v1.SetService.ListSets:output_type -> fila.v1.ListSetsResponse
+	12, // 29: fila.v1.SetService.DeleteSet:output_type -> fila.v1.DeleteSetResponse
+	15, // 30: fila.v1.SetService.ListSetMembers:output_type -> fila.v1.ListSetMembersResponse
+	17, // 31: fila.v1.SetService.CancelSetMembers:output_type -> fila.v1.CancelSetMembersResponse
+	19, // 32: fila.v1.SetService.RedriveSetMembers:output_type -> fila.v1.RedriveSetMembersResponse
+	25, // [25:33] is the sub-list for method output_type
+	17, // [17:25] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_fila_v1_set_proto_init() }

@@ -48,6 +48,9 @@ const (
 type SetServiceClient interface {
 	// Opens a set. If the same one exists, this succeeds again, whatever its state; if another one has the name, it gets
 	// ALREADY_EXISTS (SET_DIFFERS). A name is free again 10 minutes after its set has finished.
+	//
+	// If a set with from_outbox and members is deleted or abandoned before its close, more of its rows may come. So for
+	// 366 days, an open with from_outbox and that name gets ALREADY_EXISTS (SET_GONE).
 	OpenSet(ctx context.Context, in *OpenSetRequest, opts ...grpc.CallOption) (*OpenSetResponse, error)
 	// Closes a set. If no member is pending, it finishes at once. A set with from_outbox gets FAILED_PRECONDITION
 	// (SET_FROM_OUTBOX), because rows for it may still be in the table.
@@ -175,6 +178,9 @@ func (c *setServiceClient) RedriveSetMembers(ctx context.Context, in *RedriveSet
 type SetServiceServer interface {
 	// Opens a set. If the same one exists, this succeeds again, whatever its state; if another one has the name, it gets
 	// ALREADY_EXISTS (SET_DIFFERS). A name is free again 10 minutes after its set has finished.
+	//
+	// If a set with from_outbox and members is deleted or abandoned before its close, more of its rows may come. So for
+	// 366 days, an open with from_outbox and that name gets ALREADY_EXISTS (SET_GONE).
 	OpenSet(context.Context, *OpenSetRequest) (*OpenSetResponse, error)
 	// Closes a set. If no member is pending, it finishes at once. A set with from_outbox gets FAILED_PRECONDITION
 	// (SET_FROM_OUTBOX), because rows for it may still be in the table.

@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Union
+from typing import Tuple, Union
 
+from fila._base import _clock
 from fila._base._arguments import OnlyForOutbox
 from fila.errors import NotDone, TaskFailed
 from fila.tasks import FinishedSet, Receipt, Result
+
+_THIS_PROCESS = object()  # an unpickled copy is another object
+_CLOCK_DRIFT = 1.001  # between this machine and the nodes, at most
 
 
 @dataclass(frozen=True)
@@ -52,6 +56,7 @@ class OutboxSet(OnlyForOutbox):
     name: str  # the set's name
     _queue: str
     _schema: str
+    _opened: Tuple[object, float]  # which process wrote its row, and when
 
     def __init__(self, *_: object) -> None:
         """Raises TypeError."""
@@ -61,7 +66,13 @@ class OutboxSet(OnlyForOutbox):
     def _of(cls, name: str, queue: str, schema: str) -> OutboxSet:
         opened = cls.__new__(cls)
         opened.name, opened._queue, opened._schema = name, queue, schema
+        opened._opened = _THIS_PROCESS, _clock.now()
         return opened
+
+    def _is_newer_than(self, seconds: float) -> bool:
+        """Whether its row was written less than so long ago. Only the process that wrote it can know."""
+        process, since = self._opened
+        return process is _THIS_PROCESS and (_clock.now() - since) * _CLOCK_DRIFT < seconds
 
     def __repr__(self) -> str:
         return f"<OutboxSet {self.name}>"

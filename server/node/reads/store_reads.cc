@@ -261,7 +261,9 @@ class ViewReads final : public StoreReads {
   }
 
   absl::StatusOr<storage::v1::SetPage> GetSet(const std::string& name) override {
-    return Read("sets", [&](const ViewedState& state) { return queue::ReadSet(state.table, name); });
+    auto page = Read("sets", [&](const ViewedState& state) { return queue::ReadSet(state.table, name); });
+    if (page.ok()) page->set_now_us(ClusterTimeUs(0));
+    return page;
   }
 
   absl::StatusOr<storage::v1::MemberPage> ListMembers(const storage::v1::MemberQuery& query) override {

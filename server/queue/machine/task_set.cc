@@ -41,6 +41,7 @@ void TaskMachine::ChangeSet(const storage::v1::ChangeSetCommand& command, Comman
   SetState set;
   const bool known = sets_.Find(command.name(), &set) && set.number() == command.number();
   if (command.remove()) {
+    if (command.force()) set.set_from_outbox(false);
     if (known) sets_.Forget(&set);  // otherwise an earlier copy of the command did it
     return;
   }

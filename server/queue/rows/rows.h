@@ -48,7 +48,7 @@
 //                            queue: a set that may be forgotten then
 //   K name                   a schedule
 //   H look-time number       a schedule that ticks, and when the leader looks at it, by its wall clock
-//   s name                   a set: its counts
+//   s name                   a set: its counts; or a tombstone (set_states.h)
 //   n number                 its name, and its follow-up task without the content. Members know only the number
 //   c number                 the content of its follow-up task. It belongs to that task once the set has finished
 //   y set member             a task in a set. Tasks get their number as a member when they first join one

@@ -84,8 +84,8 @@ storage::v1::SetPage ReadSet(const Table& table, std::string_view name) {
   page.set_index(ReadApplied(table).index);
   storage::v1::SetState set;
   const uint64_t number = SetNumberIn(name);
-  const bool known =
-      number == 0 ? FindSet(table, name, &set) : FindSet(table, number, &set) && set.task_id().starts_with(name);
+  const bool known = number == 0 ? FindSet(table, name, &set) || FindSet(table, TombstoneName(name), &set)
+                                 : FindSet(table, number, &set) && set.task_id().starts_with(name);
   if (known) *page.add_sets() = std::move(set);
   return page;
 }

@@ -11,7 +11,7 @@
 
 namespace fila::queue {
 
-// A page with the set that has this name or follow-up task, or without any.
+// A page with the set that has this name or follow-up task, or with its tombstone, or without any.
 storage::v1::SetPage ReadSet(const Table& table, std::string_view name);
 
 // Ends at a budget, so a page can be short or even empty although there are more. `from` is not empty.

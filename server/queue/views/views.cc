@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/invariant.h"
+#include "server/common/tasks/set_states.h"
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/lookup.h"
 #include "server/queue/views/failed_tasks.h"
@@ -120,7 +121,7 @@ storage::v1::SetPage ReadSets(const Table& table, std::string_view from, int set
   page.set_index(ReadApplied(table).index);
   std::string first;
   std::string last;
-  table.Scan(SetKey(from, &first), AfterKind(RowKind::kSet, &last), [&](auto key, auto value) {
+  table.Scan(SetKey(from, &first), SetKey(TombstoneName(""), &last), [&](auto key, auto value) {
     if (page.sets_size() == sets_max) {
       page.set_next(key.data() + 1, key.size() - 1);
       return false;

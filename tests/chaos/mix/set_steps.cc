@@ -190,6 +190,19 @@ void ASetRecovers(Story& s) {
   ExpectFollowUp(s, 2, 1);
 }
 
+void AnOutboxSetIsDeletedHalfway(Story& s) {
+  const std::string open = StrCat(kOpenOwnSet, "from_outbox: true");
+  s.Call("OpenSet", open);
+  Add(s, "lost", "set: '$q'");
+  s.Call("DeleteSet", kOwnSet);
+  s.Refused("SET_NOT_FOUND", "GetSet", kOwnSet);
+  s.Refused("SET_NOT_FOUND", "DeleteSet", kOwnSet);
+  s.Refused("SET_GONE", "OpenSet", open);
+  s.Call("Ack", Take(s).Leases()).Settled("results.status", 1);
+  s.Call("DeleteSet", StrCat(kOwnSet, " force: true"));
+  s.Call("OpenSet", open).Is(kSetCounts, "SET_STATE_OPEN 0 0 0");
+}
+
 void SetsShareATask(Story& s) {
   s.Call("OpenSet", "queue: '$q-never' name: '$q-first'");
   s.Call("OpenSet", kOpenOwnSet);
@@ -274,6 +287,7 @@ std::vector<Step> SetSteps() {
           {"AnInnerSetKeepsItsParent", AnInnerSetKeepsItsParent},
           {"RedrivenMembersCountAgain", RedrivenMembersCountAgain},
           {"ASetRecovers", ASetRecovers},
+          {"AnOutboxSetIsDeletedHalfway", AnOutboxSetIsDeletedHalfway},
           {"SetsShareATask", SetsShareATask},
           {"NestedSetsOutlastFaults", NestedSetsOutlastFaults}};
 }

@@ -6,6 +6,7 @@ import concurrent.futures
 import contextlib
 import dataclasses
 import itertools
+import pickle
 import re
 import subprocess
 import sys
@@ -33,7 +34,7 @@ from sqlalchemy.orm import Session, scoped_session, sessionmaker
 import fila
 from fila import outbox
 from fila._base import _outbox_memory
-from fila._calls import _wait_limit
+from fila._calls import _set_calls, _wait_limit
 from fila.hooks import Edit
 from fila.v1 import admin_pb2, queue_pb2
 
@@ -229,6 +230,19 @@ class Sets(Case):
         self.assertEqual([task.text for task in self.delivered("photos")], ["a.jpg", "b.jpg"])
         running.result(PATIENCE_SECONDS)
         self.assertEqual(names["finished"].done, 2)
+
+    def test_a_wait_does_not_take_an_earlier_set_with_the_same_name_for_its_own(self) -> None:
+        first = outbox.open_set(self.db, "nightly", "zips")
+        outbox.close_set(self.db, first)
+        self.relay()
+        second = outbox.open_set(self.db, "nightly", "zips")
+        with self.assertRaisesRegex(fila.Conflict, "an earlier set named nightly finished"):
+            CLUSTER.client.wait_set(second)
+        with mock.patch.object(_set_calls, "NAME_KEPT_SECONDS", 0), \
+                self.assertRaisesRegex(fila.NotDone, "has not come from the outbox"):
+            CLUSTER.client.wait_set(second, timeout=0.2)
+        for own in first, pickle.loads(pickle.dumps(first)):
+            self.assertEqual(CLUSTER.client.wait_set(own).state, "finished")
 
     def test_a_mix_with_direct_calls_fails_at_once(self) -> None:
         class Joining(fila.Hook):

@@ -202,6 +202,21 @@ class Refusals(SetCase):
         self.outbox.drain()
         self.assertEqual((self.state(), self.outbox.errors()), (("closed", 1), []))
 
+    def test_a_repeated_open_does_not_bring_back_a_set_that_has_lost_its_members(self) -> None:
+        self.commit(self.opens(), self.member("first"))
+        self.outbox.relay()
+        self.outbox.drain()
+        NODE.fila("set", "delete", self.name)
+        self.commit(self.opens(), self.member("second"), self.closes())
+        self.outbox.drain()
+        self.assertIn(f"`fila set delete --force {self.name}`", self.outbox.errors()[0])
+        self.assertEqual(self.outbox.errors()[1:], ["its set was not opened: see row 3"] * 2)
+        self.assertNotIn(self.name, NODE.fila("set", "list"))
+        NODE.fila("set", "delete", "--force", self.name)
+        self.outbox.sql("UPDATE fila_outbox SET error = NULL")
+        self.outbox.drain()
+        self.assertEqual((self.state(), self.outbox.errors()), (("closed", 1), []))
+
     def test_a_refused_open_without_a_close_spoils_one_batch_and_leaves_no_empty_set(self) -> None:
         self.commit(self.opens(priority=10))
         self.outbox.relay()

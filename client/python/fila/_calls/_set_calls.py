@@ -7,14 +7,15 @@ from typing import Any, Callable, Dict, List, Optional, Sequence, Union
 from fila._base import _arguments, _outbox_memory
 from fila._base._steps import Steps
 from fila._calls import _enqueue_hooks
-from fila._calls._wait_limit import WaitLimit
-from fila.errors import NotDone, NotFound, SetFailed
+from fila._calls._wait_limit import ROW_SECONDS, WaitLimit
+from fila.errors import Conflict, NotDone, NotFound, SetFailed
 from fila.hooks import Edit, Enqueue, Hook
 from fila.sets import AnySet, OutboxSet, SetMember, TaskSet
 from fila.tasks import FinishedSet, Receipt, Result, Seconds, duration_option, new_task
 from fila.v1 import set_pb2
 
 PAGE_SETS = PAGE_MEMBERS = 1000
+NAME_KEPT_SECONDS = 600  # by a set that has finished
 
 _STATES = {number: name.rpartition("_")[2].lower() for name, number in set_pb2.SetState.items()}
 _MEMBER_STATES = {number: name.rpartition("_")[2].lower() for name, number in set_pb2.SetMemberState.items() if number}
@@ -48,6 +49,18 @@ def members_request(which: Union[AnySet, OutboxSet], state: str) -> set_pb2.List
         raise _arguments.invalid("state", f"must be one of {', '.join(filter(None, _FILTERS))}", "MEMBER_STATE_INVALID")
     return set_pb2.ListSetMembersRequest(name=_name_to_read(which), with_results=True, page_size=PAGE_MEMBERS,
                                          states=[f"SET_MEMBER_STATE_{each.upper()}" for each in _FILTERS[state]])
+
+
+def _refuse_earlier_set(wanted: OutboxSet, response: set_pb2.GetSetResponse) -> None:
+    """Until the relay has sent the row that opens a set, its name finds the last set that had it."""
+    age = response.finished_for.ToNanoseconds() / 1e9
+    if not wanted._is_newer_than(age):
+        return
+    why = f"an earlier set named {wanted.name} finished {age:.0f} s ago"
+    if age + ROW_SECONDS < NAME_KEPT_SECONDS:
+        raise Conflict(f"{why}, and keeps that name for 10 minutes, so the relay refuses these rows. Give each batch "
+                       "its own name", reason="SET_FINISHED")
+    raise NotFound(why, reason="SET_NOT_FOUND")
 
 
 class SetCalls:
@@ -88,8 +101,8 @@ class SetCalls:
         response = yield from self._call(request)
         return _set_of(response.set)
 
-    def get(self, name: Union[AnySet, OutboxSet], timeout: Optional[float] = None) -> Steps[TaskSet]:
-        response = yield from self._call(set_pb2.GetSetRequest(name=_name_to_read(name)), timeout=timeout)
+    def get(self, name: Union[AnySet, OutboxSet]) -> Steps[TaskSet]:
+        response = yield from self._call(set_pb2.GetSetRequest(name=_name_to_read(name)))
         return _set_of(response.set)
 
     def list(self) -> Steps[List[TaskSet]]:
@@ -111,17 +124,21 @@ class SetCalls:
 
     def wait(self, which: Union[AnySet, OutboxSet], timeout: Optional[Seconds]) -> Steps[TaskSet]:
         name = _name_to_read(which)
-        may_be_a_row = bool(_outbox_memory.sets.queues_of(name))
+        may_be_a_row = isinstance(which, OutboxSet) or bool(_outbox_memory.sets.queues_of(name))
+        request = set_pb2.GetSetRequest(name=name)
         limit = WaitLimit(timeout, self._timeout)
         while True:
             try:
-                found: TaskSet = yield from limit.call(lambda seconds, _: self.get(name, seconds))
+                response = yield from limit.call(lambda seconds, _: self._call(request, timeout=seconds))
+                if isinstance(which, OutboxSet):
+                    _refuse_earlier_set(which, response)
             except NotFound as missing:
                 if not may_be_a_row:
                     raise
                 yield from limit.await_row(f"set {name}", missing)
                 continue
             may_be_a_row = False
+            found = _set_of(response.set)
             if found.state == "finished":
                 return found
             if found.state == "failed":

@@ -58,10 +58,12 @@ class CloseSetResponse(_message.Message):
     def __init__(self, set: _Optional[_Union[TaskSet, _Mapping]] = ..., index: _Optional[int] = ..., warning: _Optional[_Union[_queue_pb2.TaskWarning, _Mapping]] = ...) -> None: ...
 
 class DeleteSetRequest(_message.Message):
-    __slots__ = ["name"]
+    __slots__ = ["force", "name"]
+    FORCE_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
+    force: bool
     name: str
-    def __init__(self, name: _Optional[str] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., force: bool = ...) -> None: ...
 
 class DeleteSetResponse(_message.Message):
     __slots__ = ["index"]
@@ -78,12 +80,14 @@ class GetSetRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., consistency: _Optional[_Union[_admin_pb2.ReadConsistency, str]] = ...) -> None: ...
 
 class GetSetResponse(_message.Message):
-    __slots__ = ["index", "set"]
+    __slots__ = ["finished_for", "index", "set"]
+    FINISHED_FOR_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     SET_FIELD_NUMBER: _ClassVar[int]
+    finished_for: _duration_pb2.Duration
     index: int
     set: TaskSet
-    def __init__(self, set: _Optional[_Union[TaskSet, _Mapping]] = ..., index: _Optional[int] = ...) -> None: ...
+    def __init__(self, set: _Optional[_Union[TaskSet, _Mapping]] = ..., index: _Optional[int] = ..., finished_for: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class ListSetMembersRequest(_message.Message):
     __slots__ = ["consistency", "name", "page_size", "page_token", "states", "with_results"]

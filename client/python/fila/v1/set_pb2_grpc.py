@@ -82,6 +82,9 @@ class SetServiceServicer(object):
     def OpenSet(self, request, context):
         """Opens a set. If the same one exists, this succeeds again, whatever its state; if another one has the name, it gets
         ALREADY_EXISTS (SET_DIFFERS). A name is free again 10 minutes after its set has finished.
+
+        If a set with from_outbox and members is deleted or abandoned before its close, more of its rows may come. So for
+        366 days, an open with from_outbox and that name gets ALREADY_EXISTS (SET_GONE).
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -101,6 +101,7 @@ class EntryService final : public MethodTable {
   }
 
   // `make` gets a page with only the one that the request names, and makes the command. `answer` gets its result.
+  // The plan can be a Tombstone.
   template <typename Request, typename Plan, typename Page, typename Response>
   void ChangeStored(const char* method, Planner<Request, Plan> planner,
                     grpc::Status (*make)(const Page&, const Plan&, storage::v1::Command*),
@@ -109,7 +110,10 @@ class EntryService final : public MethodTable {
       const auto read = [arrival, &request, plan, make](std::string* made) {
         Page page;
         storage::v1::Command command;
-        grpc::Status status = Stored<Page>::FindToChange(arrival.env->backend, arrival.permit, request.name(), &page);
+        Tombstone tombstone = Tombstone::kHidden;
+        if constexpr (std::is_same_v<Plan, Tombstone>) tombstone = plan;
+        grpc::Status status =
+            Stored<Page>::FindToChange(arrival.env->backend, arrival.permit, request.name(), &page, tombstone);
         if (status.ok()) status = make(page, plan, &command);
         if (status.ok()) *made = command.SerializeAsString();
         return status;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/text/quoted.h"
+#include "server/common/tasks/set_states.h"
 #include "server/frontend/grpc/core/read_call.h"
 
 namespace fila::api {
@@ -17,7 +18,7 @@ template <>
 struct StoredKind<storage::v1::SchedulePage> {
   static constexpr auto kRead = &LocalReads::ListSchedules;
   static constexpr auto kNotFound = &ScheduleNotFound;
-  static absl::StatusOr<storage::v1::SchedulePage> ReadOne(LocalReads& reads, const std::string& name) {
+  static absl::StatusOr<storage::v1::SchedulePage> ReadOne(LocalReads& reads, const std::string& name, Tombstone) {
     absl::StatusOr<storage::v1::SchedulePage> page = reads.ListSchedules(name, 1);
     if (page.ok() && !page->schedules().empty() && page->schedules(0).name() != name) page->clear_schedules();
     return page;
@@ -31,7 +32,13 @@ template <>
 struct StoredKind<storage::v1::SetPage> {
   static constexpr auto kRead = &LocalReads::ListSets;
   static constexpr auto kNotFound = &SetNotFound;
-  static auto ReadOne(LocalReads& reads, const std::string& name) { return reads.GetSet(name); }
+  static absl::StatusOr<storage::v1::SetPage> ReadOne(LocalReads& reads, const std::string& name, Tombstone tombstone) {
+    absl::StatusOr<storage::v1::SetPage> page = reads.GetSet(name);
+    if (page.ok() && tombstone == Tombstone::kHidden && std::ranges::any_of(page->sets(), IsTombstone)) {
+      page->clear_sets();
+    }
+    return page;
+  }
   static auto& ItemsOf(storage::v1::SetPage* page) { return *page->mutable_sets(); }
   static const std::string& QueueOf(const storage::v1::SetState& of) { return of.queue(); }
 };
@@ -39,9 +46,10 @@ struct StoredKind<storage::v1::SetPage> {
 }  // namespace
 
 template <typename Page>
-grpc::Status Stored<Page>::Find(Backend* backend, const Permit& permit, const std::string& name, Page* found) {
+grpc::Status Stored<Page>::Find(Backend* backend, const Permit& permit, const std::string& name, Page* found,
+                                Tombstone tombstone) {
   using Kind = StoredKind<Page>;
-  absl::StatusOr<Page> page = Kind::ReadOne(backend->reads(), name);
+  absl::StatusOr<Page> page = Kind::ReadOne(backend->reads(), name, tombstone);
   if (!page.ok()) return ReadError(page.status(), "");
   const auto& items = Kind::ItemsOf(&*page);
   if (items.empty()) return ToGrpcStatus(Kind::kNotFound(name));
@@ -54,9 +62,10 @@ grpc::Status Stored<Page>::Find(Backend* backend, const Permit& permit, const st
 }
 
 template <typename Page>
-grpc::Status Stored<Page>::FindToChange(Backend* backend, const Permit& permit, const std::string& name, Page* found) {
+grpc::Status Stored<Page>::FindToChange(Backend* backend, const Permit& permit, const std::string& name, Page* found,
+                                        Tombstone tombstone) {
   using Kind = StoredKind<Page>;
-  grpc::Status status = Find(backend, permit, name, found);
+  grpc::Status status = Find(backend, permit, name, found, tombstone);
   if (status.ok()) permit.Log(Kind::QueueOf(Kind::ItemsOf(found)[0]), " name=" + Quoted(name));
   return status;
 }

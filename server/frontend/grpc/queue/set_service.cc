@@ -1,7 +1,10 @@
 // fila.v1.SetService.
+#include <algorithm>
 #include <string>
 
+#include "common/proto/proto_time.h"
 #include "common/text/follow_up_id.h"
+#include "server/common/tasks/set_states.h"
 #include "server/frontend/grpc/core/entry.h"
 #include "server/frontend/shared/requests/admin_validation.h"
 #include "server/frontend/shared/requests/bounds.h"
@@ -26,6 +29,8 @@ grpc::Status AnswerSetChange(const std::string& name, const storage::v1::SetOutc
       return ToGrpcStatus(ParentNotOpen());
     case storage::v1::SET_STATUS_OTHER_PARENT:
       return ToGrpcStatus(OtherParent(name));
+    case storage::v1::SET_STATUS_GONE:
+      return ToGrpcStatus(SetGone(name));
     default:
       return ToGrpcStatus(Unreadable());
   }
@@ -76,19 +81,25 @@ grpc::Status AnswerClose(const v1::CloseSetRequest& request, const v1::CloseSetR
   return AnswerSetChange(request.name(), result.set(), response);
 }
 
-grpc::Status DeleteSet(const storage::v1::SetPage& found, const NoPlan&, storage::v1::Command* command) {
-  BeginSetChange(found, command)->set_remove(true);
+grpc::Status DeleteSet(const storage::v1::SetPage& found, const Tombstone& tombstone, storage::v1::Command* command) {
+  storage::v1::ChangeSetCommand* change = BeginSetChange(found, command);
+  change->set_remove(true);
+  change->set_force(tombstone == Tombstone::kFound);
   return grpc::Status::OK;
 }
 
-grpc::Status AnswerDelete(const v1::DeleteSetRequest& request, const NoPlan&, const storage::v1::CommandResult& result,
-                          v1::DeleteSetResponse* response) {
+grpc::Status AnswerDelete(const v1::DeleteSetRequest& request, const Tombstone&,
+                          const storage::v1::CommandResult& result, v1::DeleteSetResponse* response) {
   return AnswerSetChange(request.name(), result.set(), response);
 }
 
 void GetSet(const storage::v1::SetPage& found, v1::GetSetResponse* response) {
-  FillSet(found.sets(0), response->mutable_set());
+  const storage::v1::SetState& set = found.sets(0);
+  FillSet(set, response->mutable_set());
   response->set_index(found.index());
+  if (!set.finished()) return;
+  const int64_t age_us = std::max<int64_t>(found.now_us() - FinishedAtUs(set), 0);
+  *response->mutable_finished_for() = ToProto(absl::Microseconds(age_us));
 }
 
 void ListSets(const storage::v1::SetPage& page, v1::ListSetsResponse* response) {
@@ -105,7 +116,8 @@ void AddSetMethods(EntryService* service) {
     if (!refusal) *plan = request;
     return refusal;
   };
-  const auto check_delete = [](const v1::DeleteSetRequest& request, const ApiSettings&, NoPlan*) {
+  const auto check_delete = [](const v1::DeleteSetRequest& request, const ApiSettings&, Tombstone* tombstone) {
+    *tombstone = request.force() ? Tombstone::kFound : Tombstone::kHidden;
     return CheckSetOrFollowUp(request.name());
   };
   const auto check_get = [](const v1::GetSetRequest& request, const ApiSettings&, NoPlan*) {

@@ -241,6 +241,15 @@ Error SetFromOutbox(std::string_view name) {
           .metadata = {{"set", std::string(name)}}};
 }
 
+Error SetGone(std::string_view name) {
+  return {.code = StatusCode::ALREADY_EXISTS,
+          .reason = "SET_GONE",
+          .message = absl::StrCat("This set was deleted or abandoned before its close, so a new one would lack its ",
+                                  "earlier members. Use another name, or start over with `fila set delete --force ",
+                                  std::string(name), "`."),
+          .metadata = {{"set", std::string(name)}}};
+}
+
 Error SetNotOpen() {
   return {
       .code = StatusCode::FAILED_PRECONDITION,

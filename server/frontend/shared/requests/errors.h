@@ -91,6 +91,7 @@ Error SetNotFound(std::string_view name);
 Error SetDiffers(std::string_view name);
 Error SetHasOnlyCounts(std::string_view name);
 Error SetFromOutbox(std::string_view name);
+Error SetGone(std::string_view name);
 // A task names a set that does not exist or has finished.
 Error SetNotOpen();
 // It names a set, and repeats a task that this set does not wait for.

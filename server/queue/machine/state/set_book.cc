@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/invariant.h"
-#include "server/common/tasks/set_states.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/enqueue_parser.h"
@@ -151,15 +150,29 @@ void SetBook::Forget(SetState* set) {
   set->set_forget_us(0);
   PlanLook(set);
   ledger_.Delete(SetKey(set->name(), &key_));
+  if (IsTombstone(*set)) return;
   ledger_.Delete(SetNumberKey(RowKind::kSetNumber, set->number(), &key_));
   if (set->lists_members() && set->pending() + set->done() + set->failed() > 0) {
     ledger_.Put(SetNumberKey(RowKind::kSetSweep, set->number(), &key_), "");
     ++meta_.set_sweeps;
+    if (set->from_outbox() && !set->closed()) PutTombstone(*set);
   }
   if (set->finished()) return;
   ledger_.Delete(SetNumberKey(RowKind::kFollowUp, set->number(), &key_));
   ReleaseParent(set);
   FailInParent(*set);
+}
+
+void SetBook::PutTombstone(const SetState& set) {
+  SetState tombstone;
+  tombstone.set_name(TombstoneName(set.name()));
+  tombstone.set_number(set.number());
+  tombstone.set_queue(set.queue());
+  tombstone.set_closed(true);
+  tombstone.set_finished(true);
+  tombstone.set_forget_us(Later(entry_.now_us, kTombstoneKeptUs));
+  PlanLook(&tombstone);
+  Put(tombstone);
 }
 
 void SetBook::PlanLook(SetState* set) {
@@ -205,6 +218,10 @@ void SetBook::Open(const storage::v1::ChangeSetCommand& command, storage::v1::Se
     set->set_count_redriven(definition.count_redriven());
   }
   if (entry_.version >= kApplyVersionOfSetMembers) {
+    if (SetState tombstone; Find(TombstoneName(command.name()), &tombstone)) {
+      if (definition.from_outbox()) return outcome->set_status(storage::v1::SET_STATUS_GONE);
+      Forget(&tombstone);
+    }
     set->set_lists_members(true);
     set->set_count_redriven(true);
     set->set_require_success(definition.require_success() || parent.require_success());

@@ -18,13 +18,13 @@
 #include <vector>
 
 #include "fila/storage/v1/command.pb.h"
+#include "server/common/tasks/set_states.h"
 #include "server/queue/machine/state/applied_entry.h"
 #include "server/queue/machine/state/member_records.h"
 
 namespace fila::queue {
 
-// How long a set keeps its name after it has finished, and its members after its follow-up task has ended.
-inline constexpr int64_t kFinishedSetKeptUs = 600'000'000;
+inline constexpr int64_t kTombstoneKeptUs = int64_t{366} * 86'400'000'000;
 // What a set tells its follow-up task: its name, and how many members are done and have failed.
 inline constexpr std::array<std::string_view, 3> kSetHeaders = {"fila-set", "fila-set-done", "fila-set-failed"};
 
@@ -51,6 +51,7 @@ class SetBook {
   // Plans to forget a set that lists its members.
   void NoteEndOfFollowUp(uint64_t number);
   // If it has not finished, it fails as a member of its parent. Its members' rows are left to a sweep.
+  // An open set of an outbox leaves a tombstone, if it has members.
   void Forget(storage::v1::SetState* set);
   // Forgets the set if its time has come.
   void Look(std::string_view name);
@@ -83,6 +84,7 @@ class SetBook {
   storage::v1::SetStatus Compare(const storage::v1::SetState& set, const storage::v1::SetDefinition& definition);
   // Lets a finished set go on under the id of its follow-up task.
   void GiveUpName(storage::v1::SetState* set);
+  void PutTombstone(const storage::v1::SetState& set);
   void JoinParent(storage::v1::SetState* set, storage::v1::SetState* parent);
   void FailInParent(const storage::v1::SetState& set);
   // Moves the set's due row to its `forget_us`.

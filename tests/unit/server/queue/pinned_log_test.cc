@@ -39,8 +39,8 @@ constexpr Pin kPins[] = {
     {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 0.4.0
     {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 0.5.0
     {9, 0x8c2bf3018a8aa72f, 0xe8fb0b13f9a8af37, 0xc9c7d410e257772b, 0xb91f578ef067eed9},  // 0.6.0
-    {10, 0x10042664a164816a, 0xcdedd08ef0864cac, 0x0357e0e3fc7a4135, 0x553fade9a14a71c3},
-    {0, 0x436bfbb154ee81ed, 0x12d5eb3c68a41636, 0x884c683191e85f2f, 0xc49174245c0cd049},
+    {10, 0x10042664a164816a, 0xcdedd08ef0864cac, 0x9f0401a90a67cef1, 0x553fade9a14a71c3},
+    {0, 0x436bfbb154ee81ed, 0x12d5eb3c68a41636, 0x6aef502ddf197e68, 0xc49174245c0cd049},
 };
 static_assert(std::size(kPins) == kApplyVersion + 1, "each apply version needs a pin");
 

@@ -376,5 +376,69 @@ TEST_F(SetMembersTest, AnEraseTakesTheResultFromSetsToo) {
   EXPECT_THAT(Listed(), ElementsAre("own=", "joins late="));
 }
 
+class OutboxSetTest : public SetMembersTest {
+ protected:
+  storage::v1::SetStatus OpenFromOutbox() {
+    Command open = Open();
+    open.mutable_change_set()->mutable_open()->set_from_outbox(true);
+    return RunOne(open).set().status();
+  }
+  Command Delete(bool force) {
+    Command command = Remove(Read().name());
+    command.mutable_change_set()->set_force(force);
+    return command;
+  }
+  void FillHalf() {
+    ASSERT_EQ(OpenFromOutbox(), storage::v1::SET_STATUS_OK);
+    Run({Join({absl::StrCat("member ", changes_)})});
+    AckNext();
+  }
+};
+
+TEST_F(OutboxSetTest, OneThatWasAbandonedHalfwayIsNotOpenedAgainForAYear) {
+  constexpr int64_t kDayUs = 86'400 * kSecondUs;
+  FillHalf();
+  Idle(kAbandonUs + 365 * kDayUs);
+  EXPECT_EQ(OpenFromOutbox(), storage::v1::SET_STATUS_GONE);
+  EXPECT_EQ(RunOne(Join({"late"})).enqueue().exceptions(0).kind(), kNotOpen);
+  EXPECT_THAT(ReadSets(table_, "", 5).sets(), IsEmpty());
+  Idle(2 * kDayUs);
+  ExpectOnlyQueuesAreLeft();
+  EXPECT_EQ(OpenFromOutbox(), storage::v1::SET_STATUS_OK);
+  EXPECT_EQ(FollowUps(), 0);
+}
+
+TEST_F(OutboxSetTest, OnlyForceFreesTheNameOfOneThatWasDeletedHalfway) {
+  FillHalf();
+  const Command deletion = Delete(false);
+  Run({deletion, deletion});
+  EXPECT_EQ(OpenFromOutbox(), storage::v1::SET_STATUS_GONE);
+  Run({Delete(true)});
+  FillHalf();
+  EXPECT_THAT(Members(), ElementsAre(0, 1, 0));
+  Run({Delete(true)});
+  ExpectOnlyQueuesAreLeft();
+}
+
+TEST_F(OutboxSetTest, ADirectOpenTakesTheNameOfOneThatIsGone) {
+  FillHalf();
+  Run({Delete(false), Open()});
+  EXPECT_EQ(Read().name(), "s");
+  Run({Join({"direct"})});
+  AckNext();
+  Run({Delete(false)});
+  ExpectOnlyQueuesAreLeft();
+}
+
+TEST_F(OutboxSetTest, OneThatWasEmptyOrClosedLeavesNothing) {
+  OpenFromOutbox();
+  Run({Delete(false)});
+  FillHalf();
+  Run({Join({"pending"}), Close()});
+  Run({Delete(false)});
+  AckNext();
+  ExpectOnlyQueuesAreLeft();
+}
+
 }  // namespace
 }  // namespace fila::queue::testing
