@@ -109,10 +109,9 @@ SELECT * FROM $0 AS own WHERE CASE
 constexpr char kSetMarksSql[] = R"(
 SELECT id, set_name,
        CASE WHEN options->>'open_set' IS NULL THEN CASE WHEN error IS NULL THEN 4 ELSE 3 END
-            WHEN error IS NOT NULL OR id = ANY('{$5}') THEN 2 WHEN starts_with(waits_for, '$2') THEN 1 ELSE 0 END
+            WHEN error IS NOT NULL OR id = ANY('{$4}') THEN 2 WHEN starts_with(waits_for, '$1') THEN 1 ELSE 0 END
 FROM $0 AS own
-WHERE id <= $1
-  AND (error IS NULL OR CASE WHEN options->>'open_set' IS NULL THEN starts_with(error, '$3') ELSE NOT $4 END)
+WHERE error IS NULL OR CASE WHEN options->>'open_set' IS NULL THEN starts_with(error, '$2') ELSE NOT $3 END
 ORDER BY id)";
 
 // Ids say nothing about the order of commits, or even of one statement's rows. So this reads all rows of the sets.
@@ -354,7 +353,7 @@ absl::StatusOr<std::vector<OutboxTable::SetMark>> OutboxTable::FindSetMarks(cons
     if (fate.kind == RowFate::Kind::kRefused) unmarked.push_back(id);
   }
   const auto found =
-      database_.Run(absl::Substitute(kSetMarksSql, shape_.RowsOfSets(Naming::kOpenOrClose, names), last, kSetWaits,
+      database_.Run(absl::Substitute(kSetMarksSql, shape_.RowsOfSets(Naming::kOpenOrClose, names, last), kSetWaits,
                                      kOpenWasRefused, WasRelayedSql("error"), absl::StrJoin(unmarked, ",")));
   if (!found.ok()) return found.status();
   std::vector<SetMark> marks;

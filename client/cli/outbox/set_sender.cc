@@ -85,15 +85,29 @@ absl::StatusOr<bool> SetSender::EndStrays() {
     const Obstacle open{.id = mark.id, .refused = mark.kind == Kind::kRefusedOpen};
     if (Obstacle& chosen = opens.emplace(mark.set, open).first->second; chosen.refused) chosen = open;
   }
+  std::erase_if(names, [&opens](const std::string& name) { return opens.contains(name); });
+  if (absl::Status locked = table_.KeepLock(); !locked.ok()) return locked;
+  const std::set<std::string> finished = FindFinished(names);
   for (const Stray& stray : round_.strays) {
     const auto open = opens.find(stray.set);
     if (open == opens.end() || open->second.id == stray.row.key.id) {
-      fates_.End(stray.row, absl::InvalidArgumentError(kCameTooLate + stray.why));
+      const char* const kind = finished.contains(stray.set) ? kCameTooLate : kFoundNoSet;
+      fates_.End(stray.row, absl::InvalidArgumentError(kind + stray.why));
     } else {
       Yield(stray.row, open->second);
     }
   }
   return true;
+}
+
+std::set<std::string> SetSender::FindFinished(const std::set<std::string>& names) {
+  std::vector<v1::GetSetRequest> questions;
+  for (const std::string& name : names) questions.emplace_back().set_name(name);
+  std::set<std::string> finished;
+  for (const auto& answer : sender_.GetSets(std::move(questions))) {
+    if (answer.ok() && answer->set().state() == v1::SET_STATE_FINISHED) finished.insert(answer->set().name());
+  }
+  return finished;
 }
 
 absl::Status SetSender::Survey(std::set<std::string> names, int64_t last, std::set<int64_t> refused) {

@@ -4,7 +4,8 @@
 //   goes in the same round.
 // - If such an open was refused, so are the set's later rows, up to and including its close. They could otherwise act
 //   on another set with that name.
-// - A row whose set Fila does not find open waits for a later open too.
+// - A row whose set Fila does not find open waits for a later open too. Without one it is refused, and holds the
+//   close of the next set with that name, unless Fila had a finished set.
 // - A close waits until the opens and members of its set have left the table, whatever their ids. So a crash never
 //   makes a relay send them to a set that it has closed. Only other closes wait for a close.
 //
@@ -78,6 +79,8 @@ class SetSender {
     Outcome outcome;
   };
 
+  // Leaves out those for which Fila gives no answer.
+  std::set<std::string> FindFinished(const std::set<std::string>& names);
   // Finds the opens and closes of these sets, and of their parents, up to the row `last`.
   absl::Status Survey(std::set<std::string> names, int64_t last, std::set<int64_t> refused);
   // Reads these opens into the round. Adds their parents to `names`, and the invalid ones to `refused`.

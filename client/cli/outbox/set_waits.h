@@ -18,8 +18,10 @@ inline constexpr char kSetWaitsForRow[] = "its set waits for row ";
 inline constexpr char kWhichWasRefused[] = " (refused): mend or delete that row";
 // The start of `error`, followed by that row's id.
 inline constexpr char kOpenWasRefused[] = "its set was not opened: see row ";
-// The start of `error`, if the row's set was not open, and the table had no row to open it.
-inline constexpr char kCameTooLate[] = "no row opens its set: ";
+// The start of `error`, if the row's set was not open, and the table had no row to open it. If there was no such set,
+// the row may have come before its open.
+inline constexpr char kCameTooLate[] = "its set had finished: ";
+inline constexpr char kFoundNoSet[] = "no row opens its set: ";
 
 // SQL: whether a row with this error has done its work.
 inline std::string WasRelayedSql(const std::string& error) {

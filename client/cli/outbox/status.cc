@@ -222,7 +222,11 @@ absl::Status PrintOutboxStatus(const Common& common, Database& database, const s
   std::vector<std::string> problems = shape->problems;
   if (shape->read_only) problems.emplace_back("this server is a standby or read-only, so no relay can work on it");
   if (!shape->id_has_default) {
-    problems.emplace_back("the column id has no default, so an INSERT without it fails; make it a bigserial");
+    problems.push_back(absl::Substitute(
+        "the column id has no default, so an INSERT without it fails; run: CREATE SEQUENCE $0_id_seq OWNED BY $0.id; "
+        "SELECT setval($1, max(id)) FROM $0; ALTER TABLE $0 ALTER id SET DEFAULT nextval($1); "
+        "GRANT USAGE ON SEQUENCE $0_id_seq TO PUBLIC",
+        shape->name, database.Literal(shape->name + "_id_seq")));
   }
   if (absl::Status checked = CheckOtherSchemas(database, *shape, limit, problems); !checked.ok()) return checked;
   if (!shape->problems.empty()) {

@@ -27,9 +27,9 @@ constexpr char kCreateOutboxSql[] = R"(CREATE TABLE IF NOT EXISTS $0fila_outbox 
 );
 CREATE INDEX IF NOT EXISTS fila_outbox_waiting ON $0fila_outbox (queue, id) WHERE error IS NULL;
 CREATE INDEX IF NOT EXISTS fila_outbox_sets ON $0fila_outbox
-  ($1)
+  ($1, id)
   WHERE $2;
-CREATE INDEX IF NOT EXISTS fila_outbox_members ON $0fila_outbox ($3)
+CREATE INDEX IF NOT EXISTS fila_outbox_members ON $0fila_outbox ($3, id)
   WHERE $4;
 GRANT USAGE ON SEQUENCE $0fila_outbox_id_seq TO PUBLIC;
 )";
@@ -129,21 +129,21 @@ std::string TableShape::Rows() const {
       ")");
 }
 
-// OFFSET keeps the planner on the index, whatever its statistics say. Without the index, one scan looks each row's set
+// OFFSET and the pair keep the planner on the index, whatever its statistics say. Without the index, one scan looks each row's set
 // up in a JSON object.
-std::string TableShape::RowsOfSets(Naming naming, const std::vector<std::string>& literals) const {
+std::string TableShape::RowsOfSets(Naming naming, const std::vector<std::string>& literals, int64_t last) const {
   const bool of_members = naming == Naming::kMember;
   const std::string names = absl::StrCat("ARRAY[", absl::StrJoin(literals, ","), "]::text[]");
-  if (has_indexes_of_sets) {
-    const SetIndex& index = of_members ? kIndexOfMembers : kIndexOfSets;
+  if (!has_indexes_of_sets) {
     return absl::Substitute(
-        "(SELECT * FROM unnest($0) AS set_name, LATERAL (SELECT * FROM $1 AS typed WHERE $2 AND $3 = set_name OFFSET 0)"
-        " AS found)",
-        names, Rows(), index.condition, index.key);
+        "(SELECT *, $2 AS set_name FROM $1 AS typed WHERE id <= $3 AND (SELECT jsonb_object($0, $0)) ? ($2))", names,
+        Rows(), of_members ? "options->>'set'" : "coalesce(options->>'open_set', options->>'close_set')", last);
   }
-  return absl::Substitute("(SELECT *, $2 AS set_name FROM $1 AS typed WHERE (SELECT jsonb_object($0, $0)) ? ($2))",
-                          names, Rows(),
-                          of_members ? "options->>'set'" : "coalesce(options->>'open_set', options->>'close_set')");
+  const SetIndex& index = of_members ? kIndexOfMembers : kIndexOfSets;
+  return absl::Substitute(
+      "(SELECT * FROM unnest($0) AS set_name, LATERAL (SELECT * FROM $1 AS typed "
+      "WHERE $2 AND $3 >= set_name AND ($3, id) <= (set_name, $4::bigint) OFFSET 0) AS found)",
+      names, Rows(), index.condition, index.key, last);
 }
 
 absl::StatusOr<TableShape> InspectOutbox(Database& database, const std::string& schema) {

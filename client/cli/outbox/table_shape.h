@@ -2,6 +2,8 @@
 #ifndef FILA_CLIENT_CLI_OUTBOX_TABLE_SHAPE_H_
 #define FILA_CLIENT_CLI_OUTBOX_TABLE_SHAPE_H_
 
+#include <cstdint>
+#include <limits>
 #include <string>
 #include <vector>
 
@@ -24,8 +26,10 @@ std::string OutboxSchemaSql(const std::string& schema);
 struct TableShape {
   // A subquery with the table's columns in their usual types, and with options_bytes.
   std::string Rows() const;
-  // The same for the rows that name one of these sets, with that as set_name. `literals` differ, and are SQL.
-  std::string RowsOfSets(Naming naming, const std::vector<std::string>& literals) const;
+  // The same for the rows that name one of these sets, up to the id `last`. They have the set as set_name. `literals`
+  // are SQL, and all differ.
+  std::string RowsOfSets(Naming naming, const std::vector<std::string>& literals,
+                         int64_t last = std::numeric_limits<int64_t>::max()) const;
 
   std::string name;                        // for SQL
   std::string oid = {};                    // empty if there is no such table

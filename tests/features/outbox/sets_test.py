@@ -160,13 +160,27 @@ class Refusals(SetCase):
         self.assertEqual(self.state(), ("closed", 2))
 
     def test_a_row_that_came_too_late_does_not_hold_the_next_set(self) -> None:
-        self.commit(self.member())
+        self.commit(self.opens(), self.closes())
         self.outbox.relay()
         self.outbox.drain()
+        self.commit(self.member())
+        self.outbox.drain()
+        NODE.fila("set", "delete", self.name)
         self.commit(self.opens(), self.member(), self.closes())
         self.outbox.drain()
         self.assertEqual(self.state(), ("closed", 1))
-        self.assertRegex("|".join(self.outbox.errors()), r"^[^|]*\(SET_NOT_OPEN\)$")
+        self.assertRegex("|".join(self.outbox.errors()), r"^its set had finished: [^|]*\(SET_NOT_OPEN\)$")
+
+    def test_a_row_that_came_before_its_open_holds_the_close_until_it_is_mended(self) -> None:
+        self.commit(self.member("early"))
+        self.outbox.relay()
+        self.outbox.drain()
+        self.commit(self.opens(), self.member(), self.closes())
+        wait_until("it holds the close", lambda: "row 1 (refused)" in "".join(self.outbox.status()["problems"]))
+        self.assertEqual(self.state()[0], "open")
+        self.outbox.sql("UPDATE fila_outbox SET error = NULL")
+        self.outbox.drain()
+        self.assertEqual((self.state(), self.outbox.errors()), (("closed", 2), []))
 
     def test_a_member_that_was_refused_for_lack_of_its_open_holds_the_close(self) -> None:
         self.commit(self.opens(), self.member(), self.closes())
@@ -206,7 +220,7 @@ class Refusals(SetCase):
         self.commit(self.opens(), self.member("first"))
         self.outbox.relay()
         self.outbox.drain()
-        NODE.fila("set", "delete", self.name)
+        self.assertIn("later rows in the outbox are refused", NODE.run("set", "delete", self.name).stderr)
         self.commit(self.opens(), self.member("second"), self.closes())
         self.outbox.drain()
         self.assertIn(f"`fila set delete --force {self.name}`", self.outbox.errors()[0])

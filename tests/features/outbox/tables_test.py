@@ -73,6 +73,15 @@ class Columns(Case):
         self.assertEqual(self.outbox.take(self.queue, 1) + self.outbox.take(f"z-{self.queue}", 1), ["set", "open_set"])
         self.outbox.sql(output_of(FILA, "outbox", "schema"))
 
+    def test_the_status_has_the_sql_for_an_id_that_has_lost_its_default(self) -> None:
+        self.outbox.add(self.queue, "0")
+        self.outbox.sql("DROP SEQUENCE fila_outbox_id_seq CASCADE")
+        problem, = (text for text in self.outbox.status()["problems"] if "has no default" in text)
+        self.outbox.sql(problem.partition("run: ")[2] + ";" + output_of(FILA, "outbox", "schema"))
+        self.outbox.add(self.queue, "1")
+        self.outbox.relay()
+        self.assertEqual((self.outbox.take(self.queue, 2), self.outbox.status()["problems"]), (numbers(2), []))
+
     def test_a_writer_needs_only_insert(self) -> None:
         user = f"{self.queue}_writer"
         self.outbox.sql(f"CREATE USER {user}; GRANT INSERT ON fila_outbox TO {user}; SET ROLE {user};"
@@ -305,7 +314,7 @@ from alembic import autogenerate, migration, operations
 {from_guide("py", "include_name")}
 with sqlalchemy.create_engine("{self.outbox.url.replace("postgres:", "postgresql+psycopg2:")}").begin() as connection:
     op = operations.Operations(migration.MigrationContext.configure(connection))
-    {from_guide("py", "op.execute")}
+{textwrap.indent(from_guide("py", "op.execute"), "    ")}
     for options in dict(), dict(include_name=include_name):
         context = migration.MigrationContext.configure(connection, opts=options)
         print([change[0] for change in autogenerate.compare_metadata(context, sqlalchemy.MetaData())][-1:])""")
