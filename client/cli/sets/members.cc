@@ -58,13 +58,11 @@ absl::Status CheckHasResult(const v1::SetMember& member) {
 }
 
 // A pipe hides the exit code, and its reader would add up too few results. So this looks before any is printed.
-absl::Status CheckAllAreDone(const client::SetMembers& members) {
-  v1::ListSetMembersRequest request = RequestForMembers("failed");
-  request.add_states(v1::SET_MEMBER_STATE_PENDING);
+absl::Status CheckResults(const client::SetMembers& members, const std::string& state) {
   absl::Status problem;
-  const absl::Status listed = members.List(std::move(request), [&problem](const v1::SetMember& member) {
+  const absl::Status listed = members.List(RequestForMembers(state), [&problem](const v1::SetMember& member) {
     problem = CheckHasResult(member);
-    return false;
+    return problem.ok();
   });
   return listed.ok() ? problem : listed;
 }
@@ -73,7 +71,7 @@ int RunSetMembers(const Common& common, const MemberSettings& settings, Console&
   client::Client client(OptionsOf(common));
   const client::SetMembers members(client, settings.name);
   std::vector<std::vector<std::string>> rows = {{"task", "queue", "state", "inner set", "result"}};
-  absl::Status problem = settings.results && settings.state.empty() ? CheckAllAreDone(members) : absl::OkStatus();
+  absl::Status problem = settings.results ? CheckResults(members, settings.state) : absl::OkStatus();
   const auto show = [&](const v1::SetMember& member) {
     if (settings.results) problem = CheckHasResult(member);
     if (!problem.ok()) return false;
@@ -136,7 +134,8 @@ void DeclareSetMembers(Command set) {
   const Command members = add("members", "list a set's members, with their results", RunSetMembers);
   members.Choice("--state", to.state, "only these; failed means dead or cancelled",
                  {"pending", "done", "failed", "dead", "cancelled"});
-  members.Flag("--results", to.results, "print only the results, each on a new line; fails if a member has none");
+  members.Flag("--results", to.results,
+               "print only the results, each on a new line; fails if a member is not done or its result is not whole");
   members.Check([&to](const Console&) {
     return !to.results || to.state.empty() || to.state == "done" ? "" : "--results: only done members have results";
   });
