@@ -398,7 +398,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "a set has failed, so its follow-up in queue {{ $labels.queue }} does not come. Find it with fila set list, and redrive its members"
+          summary: "a set has failed, so its follow-up in queue {{ $labels.queue }} does not come. Find it with fila set list. Redrive its members, or delete it"
           runbook: "docs/operate/troubleshooting.md#my-set-does-not-finish"
       - alert: FilaQueuesNotJudged
         expr: max by (job, namespace, cluster) (fila_health_incomplete) == 1

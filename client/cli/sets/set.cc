@@ -140,6 +140,10 @@ int RunSetList(const Common& common, Console& console) {
   return kExitDone;
 }
 
+bool IsHalfFilledByOutbox(const v1::TaskSet& set) {
+  return set.from_outbox() && set.state() == v1::SET_STATE_OPEN && set.pending() + set.done() + set.failed() > 0;
+}
+
 int RunSetDelete(const Common& common, const SetSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
   const auto before = client::Client(OptionsForNotes(common)).GetSet(ForSet<v1::GetSetRequest>(settings));
@@ -150,6 +154,10 @@ int RunSetDelete(const Common& common, const SetSettings& settings, Console& con
   if (exit_code == kExitDone && before.ok() && before->set().state() == v1::SET_STATE_FINISHED) {
     Note(console, "it had finished, so its follow-up task was added; to see that: fila task get --queue ",
          before->set().queue(), " ", before->set().task_id());
+  }
+  if (exit_code == kExitDone && before.ok() && !settings.force && IsHalfFilledByOutbox(before->set())) {
+    Note(console, "it was never closed, so its later rows in the outbox are refused; to use the name again: ",
+         "fila set delete --force ", before->set().name());
   }
   if (exit_code != kExitDone || !before.ok() || before->set().pending() == 0) return exit_code;
   Note(console, "its ", NumberOf(before->set().pending(), "pending member"),
@@ -192,7 +200,7 @@ void DeclareSet(Command fila) {
   set.Add("list", "show all sets", RunSetList);
   DeclareSetMembers(set);
   add("delete", "forget a set and its results, without adding its follow-up task; its members stay", RunSetDelete)
-      .Flag("--force", to.force, "also let an outbox use the name again, although the set was never closed");
+      .Flag("--force", to.force, "let an outbox use the name again; also works once the set is deleted or abandoned");
 }
 
 }  // namespace fila::cli

@@ -2151,7 +2151,10 @@ type WaitTaskResponse struct {
 	// Why the result is missing or incomplete, although the task is done. Usually empty.
 	ResultProblem string `protobuf:"bytes,4,opt,name=result_problem,json=resultProblem,proto3" json:"result_problem,omitempty"`
 	// If it was cancelled by a newer task with its replace_key: the id of that task.
-	ReplacedBy    string `protobuf:"bytes,5,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"`
+	ReplacedBy string `protobuf:"bytes,5,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"`
+	// If it is a dead letter: how long ago it died. If it was cancelled: how long ago it was added, where that is known.
+	// With this, a writer to an outbox can tell whether the failure is older than its row.
+	Age           *durationpb.Duration `protobuf:"bytes,6,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2219,6 +2222,13 @@ func (x *WaitTaskResponse) GetReplacedBy() string {
 		return x.ReplacedBy
 	}
 	return ""
+}
+
+func (x *WaitTaskResponse) GetAge() *durationpb.Duration {
+	if x != nil {
+		return x.Age
+	}
+	return nil
 }
 
 // Returns tasks to their queue.
@@ -3493,14 +3503,15 @@ const file_fila_v1_queue_proto_rawDesc = "" +
 	"\x0fWaitTaskRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x17\n" +
 	"\atask_id\x18\x02 \x01(\tR\x06taskId\x12-\n" +
-	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\xae\x01\n" +
+	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\xdb\x01\n" +
 	"\x10WaitTaskResponse\x12\"\n" +
 	"\x03end\x18\x01 \x01(\x0e2\x10.fila.v1.TaskEndR\x03end\x12\x16\n" +
 	"\x06result\x18\x02 \x01(\fR\x06result\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12%\n" +
 	"\x0eresult_problem\x18\x04 \x01(\tR\rresultProblem\x12\x1f\n" +
 	"\vreplaced_by\x18\x05 \x01(\tR\n" +
-	"replacedBy\"\xc0\x02\n" +
+	"replacedBy\x12+\n" +
+	"\x03age\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xc0\x02\n" +
 	"\vNackRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12)\n" +
 	"\x06leases\x18\x02 \x03(\v2\x11.fila.v1.LeaseRefR\x06leases\x12/\n" +
@@ -3714,59 +3725,60 @@ var file_fila_v1_queue_proto_depIdxs = []int32{
 	5,  // 34: fila.v1.CompleteAndEnqueueResponse.receipts:type_name -> fila.v1.Receipt
 	44, // 35: fila.v1.WaitTaskRequest.wait:type_name -> google.protobuf.Duration
 	2,  // 36: fila.v1.WaitTaskResponse.end:type_name -> fila.v1.TaskEnd
-	19, // 37: fila.v1.NackRequest.leases:type_name -> fila.v1.LeaseRef
-	44, // 38: fila.v1.NackRequest.delay:type_name -> google.protobuf.Duration
-	1,  // 39: fila.v1.NackResult.status:type_name -> fila.v1.AckStatus
-	28, // 40: fila.v1.NackResponse.results:type_name -> fila.v1.NackResult
-	19, // 41: fila.v1.ExtendLeaseRequest.leases:type_name -> fila.v1.LeaseRef
-	44, // 42: fila.v1.ExtendLeaseRequest.lease_duration:type_name -> google.protobuf.Duration
-	14, // 43: fila.v1.ExtendLeaseRequest.worker_info:type_name -> fila.v1.WorkerInfo
-	1,  // 44: fila.v1.ExtendLeaseResult.status:type_name -> fila.v1.AckStatus
-	45, // 45: fila.v1.ExtendLeaseResult.lease_deadline:type_name -> google.protobuf.Timestamp
-	31, // 46: fila.v1.ExtendLeaseResponse.results:type_name -> fila.v1.ExtendLeaseResult
-	35, // 47: fila.v1.CheckRevokedRequest.tasks:type_name -> fila.v1.RevocableTask
-	43, // 48: fila.v1.CheckRevokedResponse.revoke_times:type_name -> fila.v1.CheckRevokedResponse.RevokeTimesEntry
-	44, // 49: fila.v1.ConsumeStart.lease_duration:type_name -> google.protobuf.Duration
-	14, // 50: fila.v1.ConsumeStart.worker_info:type_name -> fila.v1.WorkerInfo
-	38, // 51: fila.v1.ConsumeRequest.start:type_name -> fila.v1.ConsumeStart
-	20, // 52: fila.v1.ConsumeRequest.ack:type_name -> fila.v1.AckRequest
-	27, // 53: fila.v1.ConsumeRequest.nack:type_name -> fila.v1.NackRequest
-	30, // 54: fila.v1.ConsumeRequest.extend:type_name -> fila.v1.ExtendLeaseRequest
-	16, // 55: fila.v1.ConsumeResponse.tasks:type_name -> fila.v1.LeasedTask
-	22, // 56: fila.v1.ConsumeResponse.ack:type_name -> fila.v1.AckResponse
-	29, // 57: fila.v1.ConsumeResponse.nack:type_name -> fila.v1.NackResponse
-	32, // 58: fila.v1.ConsumeResponse.extend:type_name -> fila.v1.ExtendLeaseResponse
-	46, // 59: fila.v1.ConsumeResponse.error:type_name -> google.rpc.Status
-	45, // 60: fila.v1.CheckRevokedResponse.RevokeTimesEntry.value:type_name -> google.protobuf.Timestamp
-	6,  // 61: fila.v1.QueueService.Enqueue:input_type -> fila.v1.EnqueueRequest
-	8,  // 62: fila.v1.QueueService.EnqueueBatch:input_type -> fila.v1.EnqueueBatchRequest
-	11, // 63: fila.v1.QueueService.EnqueueStream:input_type -> fila.v1.EnqueueStreamRequest
-	15, // 64: fila.v1.QueueService.Dequeue:input_type -> fila.v1.DequeueRequest
-	39, // 65: fila.v1.QueueService.Consume:input_type -> fila.v1.ConsumeRequest
-	20, // 66: fila.v1.QueueService.Ack:input_type -> fila.v1.AckRequest
-	23, // 67: fila.v1.QueueService.CompleteAndEnqueue:input_type -> fila.v1.CompleteAndEnqueueRequest
-	25, // 68: fila.v1.QueueService.WaitTask:input_type -> fila.v1.WaitTaskRequest
-	27, // 69: fila.v1.QueueService.Nack:input_type -> fila.v1.NackRequest
-	30, // 70: fila.v1.QueueService.ExtendLease:input_type -> fila.v1.ExtendLeaseRequest
-	33, // 71: fila.v1.QueueService.Revoke:input_type -> fila.v1.RevokeRequest
-	36, // 72: fila.v1.QueueService.CheckRevoked:input_type -> fila.v1.CheckRevokedRequest
-	7,  // 73: fila.v1.QueueService.Enqueue:output_type -> fila.v1.EnqueueResponse
-	10, // 74: fila.v1.QueueService.EnqueueBatch:output_type -> fila.v1.EnqueueBatchResponse
-	13, // 75: fila.v1.QueueService.EnqueueStream:output_type -> fila.v1.EnqueueStreamResponse
-	17, // 76: fila.v1.QueueService.Dequeue:output_type -> fila.v1.DequeueResponse
-	40, // 77: fila.v1.QueueService.Consume:output_type -> fila.v1.ConsumeResponse
-	22, // 78: fila.v1.QueueService.Ack:output_type -> fila.v1.AckResponse
-	24, // 79: fila.v1.QueueService.CompleteAndEnqueue:output_type -> fila.v1.CompleteAndEnqueueResponse
-	26, // 80: fila.v1.QueueService.WaitTask:output_type -> fila.v1.WaitTaskResponse
-	29, // 81: fila.v1.QueueService.Nack:output_type -> fila.v1.NackResponse
-	32, // 82: fila.v1.QueueService.ExtendLease:output_type -> fila.v1.ExtendLeaseResponse
-	34, // 83: fila.v1.QueueService.Revoke:output_type -> fila.v1.RevokeResponse
-	37, // 84: fila.v1.QueueService.CheckRevoked:output_type -> fila.v1.CheckRevokedResponse
-	73, // [73:85] is the sub-list for method output_type
-	61, // [61:73] is the sub-list for method input_type
-	61, // [61:61] is the sub-list for extension type_name
-	61, // [61:61] is the sub-list for extension extendee
-	0,  // [0:61] is the sub-list for field type_name
+	44, // 37: fila.v1.WaitTaskResponse.age:type_name -> google.protobuf.Duration
+	19, // 38: fila.v1.NackRequest.leases:type_name -> fila.v1.LeaseRef
+	44, // 39: fila.v1.NackRequest.delay:type_name -> google.protobuf.Duration
+	1,  // 40: fila.v1.NackResult.status:type_name -> fila.v1.AckStatus
+	28, // 41: fila.v1.NackResponse.results:type_name -> fila.v1.NackResult
+	19, // 42: fila.v1.ExtendLeaseRequest.leases:type_name -> fila.v1.LeaseRef
+	44, // 43: fila.v1.ExtendLeaseRequest.lease_duration:type_name -> google.protobuf.Duration
+	14, // 44: fila.v1.ExtendLeaseRequest.worker_info:type_name -> fila.v1.WorkerInfo
+	1,  // 45: fila.v1.ExtendLeaseResult.status:type_name -> fila.v1.AckStatus
+	45, // 46: fila.v1.ExtendLeaseResult.lease_deadline:type_name -> google.protobuf.Timestamp
+	31, // 47: fila.v1.ExtendLeaseResponse.results:type_name -> fila.v1.ExtendLeaseResult
+	35, // 48: fila.v1.CheckRevokedRequest.tasks:type_name -> fila.v1.RevocableTask
+	43, // 49: fila.v1.CheckRevokedResponse.revoke_times:type_name -> fila.v1.CheckRevokedResponse.RevokeTimesEntry
+	44, // 50: fila.v1.ConsumeStart.lease_duration:type_name -> google.protobuf.Duration
+	14, // 51: fila.v1.ConsumeStart.worker_info:type_name -> fila.v1.WorkerInfo
+	38, // 52: fila.v1.ConsumeRequest.start:type_name -> fila.v1.ConsumeStart
+	20, // 53: fila.v1.ConsumeRequest.ack:type_name -> fila.v1.AckRequest
+	27, // 54: fila.v1.ConsumeRequest.nack:type_name -> fila.v1.NackRequest
+	30, // 55: fila.v1.ConsumeRequest.extend:type_name -> fila.v1.ExtendLeaseRequest
+	16, // 56: fila.v1.ConsumeResponse.tasks:type_name -> fila.v1.LeasedTask
+	22, // 57: fila.v1.ConsumeResponse.ack:type_name -> fila.v1.AckResponse
+	29, // 58: fila.v1.ConsumeResponse.nack:type_name -> fila.v1.NackResponse
+	32, // 59: fila.v1.ConsumeResponse.extend:type_name -> fila.v1.ExtendLeaseResponse
+	46, // 60: fila.v1.ConsumeResponse.error:type_name -> google.rpc.Status
+	45, // 61: fila.v1.CheckRevokedResponse.RevokeTimesEntry.value:type_name -> google.protobuf.Timestamp
+	6,  // 62: fila.v1.QueueService.Enqueue:input_type -> fila.v1.EnqueueRequest
+	8,  // 63: fila.v1.QueueService.EnqueueBatch:input_type -> fila.v1.EnqueueBatchRequest
+	11, // 64: fila.v1.QueueService.EnqueueStream:input_type -> fila.v1.EnqueueStreamRequest
+	15, // 65: fila.v1.QueueService.Dequeue:input_type -> fila.v1.DequeueRequest
+	39, // 66: fila.v1.QueueService.Consume:input_type -> fila.v1.ConsumeRequest
+	20, // 67: fila.v1.QueueService.Ack:input_type -> fila.v1.AckRequest
+	23, // 68: fila.v1.QueueService.CompleteAndEnqueue:input_type -> fila.v1.CompleteAndEnqueueRequest
+	25, // 69: fila.v1.QueueService.WaitTask:input_type -> fila.v1.WaitTaskRequest
+	27, // 70: fila.v1.QueueService.Nack:input_type -> fila.v1.NackRequest
+	30, // 71: fila.v1.QueueService.ExtendLease:input_type -> fila.v1.ExtendLeaseRequest
+	33, // 72: fila.v1.QueueService.Revoke:input_type -> fila.v1.RevokeRequest
+	36, // 73: fila.v1.QueueService.CheckRevoked:input_type -> fila.v1.CheckRevokedRequest
+	7,  // 74: fila.v1.QueueService.Enqueue:output_type -> fila.v1.EnqueueResponse
+	10, // 75: fila.v1.QueueService.EnqueueBatch:output_type -> fila.v1.EnqueueBatchResponse
+	13, // 76: fila.v1.QueueService.EnqueueStream:output_type -> fila.v1.EnqueueStreamResponse
+	17, // 77: fila.v1.QueueService.Dequeue:output_type -> fila.v1.DequeueResponse
+	40, // 78: fila.v1.QueueService.Consume:output_type -> fila.v1.ConsumeResponse
+	22, // 79: fila.v1.QueueService.Ack:output_type -> fila.v1.AckResponse
+	24, // 80: fila.v1.QueueService.CompleteAndEnqueue:output_type -> fila.v1.CompleteAndEnqueueResponse
+	26, // 81: fila.v1.QueueService.WaitTask:output_type -> fila.v1.WaitTaskResponse
+	29, // 82: fila.v1.QueueService.Nack:output_type -> fila.v1.NackResponse
+	32, // 83: fila.v1.QueueService.ExtendLease:output_type -> fila.v1.ExtendLeaseResponse
+	34, // 84: fila.v1.QueueService.Revoke:output_type -> fila.v1.RevokeResponse
+	37, // 85: fila.v1.QueueService.CheckRevoked:output_type -> fila.v1.CheckRevokedResponse
+	74, // [74:86] is the sub-list for method output_type
+	62, // [62:74] is the sub-list for method input_type
+	62, // [62:62] is the sub-list for extension type_name
+	62, // [62:62] is the sub-list for extension extendee
+	0,  // [0:62] is the sub-list for field type_name
 }
 
 func init() { file_fila_v1_queue_proto_init() }

@@ -654,8 +654,11 @@ type GetSetResponse struct {
 	Set *TaskSet `protobuf:"bytes,1,opt,name=set,proto3" json:"set,omitempty"`
 	// The log index that this response reflects.
 	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
-	// Only if the set has finished: how long ago.
-	FinishedFor   *durationpb.Duration `protobuf:"bytes,3,opt,name=finished_for,json=finishedFor,proto3" json:"finished_for,omitempty"`
+	// Only with from_outbox: how long ago an open was last taken, before the set finished. With this, a writer can tell
+	// whether the relay has sent its row yet.
+	SinceOpen *durationpb.Duration `protobuf:"bytes,3,opt,name=since_open,json=sinceOpen,proto3" json:"since_open,omitempty"`
+	// Only with from_outbox: how long ago a member was last added or changed its state, or the set was closed.
+	SinceChange   *durationpb.Duration `protobuf:"bytes,4,opt,name=since_change,json=sinceChange,proto3" json:"since_change,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -704,9 +707,16 @@ func (x *GetSetResponse) GetIndex() uint64 {
 	return 0
 }
 
-func (x *GetSetResponse) GetFinishedFor() *durationpb.Duration {
+func (x *GetSetResponse) GetSinceOpen() *durationpb.Duration {
 	if x != nil {
-		return x.FinishedFor
+		return x.SinceOpen
+	}
+	return nil
+}
+
+func (x *GetSetResponse) GetSinceChange() *durationpb.Duration {
+	if x != nil {
+		return x.SinceChange
 	}
 	return nil
 }
@@ -1458,11 +1468,13 @@ const file_fila_v1_set_proto_rawDesc = "" +
 	"\awarning\x18\x03 \x01(\v2\x14.fila.v1.TaskWarningR\awarning\"_\n" +
 	"\rGetSetRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12:\n" +
-	"\vconsistency\x18\x02 \x01(\x0e2\x18.fila.v1.ReadConsistencyR\vconsistency\"\x88\x01\n" +
+	"\vconsistency\x18\x02 \x01(\x0e2\x18.fila.v1.ReadConsistencyR\vconsistency\"\xc2\x01\n" +
 	"\x0eGetSetResponse\x12\"\n" +
 	"\x03set\x18\x01 \x01(\v2\x10.fila.v1.TaskSetR\x03set\x12\x14\n" +
-	"\x05index\x18\x02 \x01(\x04R\x05index\x12<\n" +
-	"\ffinished_for\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\vfinishedFor\"\x89\x01\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\x128\n" +
+	"\n" +
+	"since_open\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\tsinceOpen\x12<\n" +
+	"\fsince_change\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\vsinceChange\"\x89\x01\n" +
 	"\x0fListSetsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -1585,34 +1597,35 @@ var file_fila_v1_set_proto_depIdxs = []int32{
 	22, // 7: fila.v1.CloseSetResponse.warning:type_name -> fila.v1.TaskWarning
 	23, // 8: fila.v1.GetSetRequest.consistency:type_name -> fila.v1.ReadConsistency
 	2,  // 9: fila.v1.GetSetResponse.set:type_name -> fila.v1.TaskSet
-	20, // 10: fila.v1.GetSetResponse.finished_for:type_name -> google.protobuf.Duration
-	23, // 11: fila.v1.ListSetsRequest.consistency:type_name -> fila.v1.ReadConsistency
-	2,  // 12: fila.v1.ListSetsResponse.sets:type_name -> fila.v1.TaskSet
-	1,  // 13: fila.v1.SetMember.state:type_name -> fila.v1.SetMemberState
-	1,  // 14: fila.v1.ListSetMembersRequest.states:type_name -> fila.v1.SetMemberState
-	23, // 15: fila.v1.ListSetMembersRequest.consistency:type_name -> fila.v1.ReadConsistency
-	13, // 16: fila.v1.ListSetMembersResponse.members:type_name -> fila.v1.SetMember
-	3,  // 17: fila.v1.SetService.OpenSet:input_type -> fila.v1.OpenSetRequest
-	5,  // 18: fila.v1.SetService.CloseSet:input_type -> fila.v1.CloseSetRequest
-	7,  // 19: fila.v1.SetService.GetSet:input_type -> fila.v1.GetSetRequest
-	9,  // 20: fila.v1.SetService.ListSets:input_type -> fila.v1.ListSetsRequest
-	11, // 21: fila.v1.SetService.DeleteSet:input_type -> fila.v1.DeleteSetRequest
-	14, // 22: fila.v1.SetService.ListSetMembers:input_type -> fila.v1.ListSetMembersRequest
-	16, // 23: fila.v1.SetService.CancelSetMembers:input_type -> fila.v1.CancelSetMembersRequest
-	18, // 24: fila.v1.SetService.RedriveSetMembers:input_type -> fila.v1.RedriveSetMembersRequest
-	4,  // 25: fila.v1.SetService.OpenSet:output_type -> fila.v1.OpenSetResponse
-	6,  // 26: fila.v1.SetService.CloseSet:output_type -> fila.v1.CloseSetResponse
-	8,  // 27: fila.v1.SetService.GetSet:output_type -> fila.v1.GetSetResponse
-	10, // 28: fila.v1.SetService.ListSets:output_type -> fila.v1.ListSetsResponse
-	12, // 29: fila.v1.SetService.DeleteSet:output_type -> fila.v1.DeleteSetResponse
-	15, // 30: fila.v1.SetService.ListSetMembers:output_type -> fila.v1.ListSetMembersResponse
-	17, // 31: fila.v1.SetService.CancelSetMembers:output_type -> fila.v1.CancelSetMembersResponse
-	19, // 32: fila.v1.SetService.RedriveSetMembers:output_type -> fila.v1.RedriveSetMembersResponse
-	25, // [25:33] is the sub-list for method output_type
-	17, // [17:25] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	20, // 10: fila.v1.GetSetResponse.since_open:type_name -> google.protobuf.Duration
+	20, // 11: fila.v1.GetSetResponse.since_change:type_name -> google.protobuf.Duration
+	23, // 12: fila.v1.ListSetsRequest.consistency:type_name -> fila.v1.ReadConsistency
+	2,  // 13: fila.v1.ListSetsResponse.sets:type_name -> fila.v1.TaskSet
+	1,  // 14: fila.v1.SetMember.state:type_name -> fila.v1.SetMemberState
+	1,  // 15: fila.v1.ListSetMembersRequest.states:type_name -> fila.v1.SetMemberState
+	23, // 16: fila.v1.ListSetMembersRequest.consistency:type_name -> fila.v1.ReadConsistency
+	13, // 17: fila.v1.ListSetMembersResponse.members:type_name -> fila.v1.SetMember
+	3,  // 18: fila.v1.SetService.OpenSet:input_type -> fila.v1.OpenSetRequest
+	5,  // 19: fila.v1.SetService.CloseSet:input_type -> fila.v1.CloseSetRequest
+	7,  // 20: fila.v1.SetService.GetSet:input_type -> fila.v1.GetSetRequest
+	9,  // 21: fila.v1.SetService.ListSets:input_type -> fila.v1.ListSetsRequest
+	11, // 22: fila.v1.SetService.DeleteSet:input_type -> fila.v1.DeleteSetRequest
+	14, // 23: fila.v1.SetService.ListSetMembers:input_type -> fila.v1.ListSetMembersRequest
+	16, // 24: fila.v1.SetService.CancelSetMembers:input_type -> fila.v1.CancelSetMembersRequest
+	18, // 25: fila.v1.SetService.RedriveSetMembers:input_type -> fila.v1.RedriveSetMembersRequest
+	4,  // 26: fila.v1.SetService.OpenSet:output_type -> fila.v1.OpenSetResponse
+	6,  // 27: fila.v1.SetService.CloseSet:output_type -> fila.v1.CloseSetResponse
+	8,  // 28: fila.v1.SetService.GetSet:output_type -> fila.v1.GetSetResponse
+	10, // 29: fila.v1.SetService.ListSets:output_type -> fila.v1.ListSetsResponse
+	12, // 30: fila.v1.SetService.DeleteSet:output_type -> fila.v1.DeleteSetResponse
+	15, // 31: fila.v1.SetService.ListSetMembers:output_type -> fila.v1.ListSetMembersResponse
+	17, // 32: fila.v1.SetService.CancelSetMembers:output_type -> fila.v1.CancelSetMembersResponse
+	19, // 33: fila.v1.SetService.RedriveSetMembers:output_type -> fila.v1.RedriveSetMembersResponse
+	26, // [26:34] is the sub-list for method output_type
+	18, // [18:26] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_fila_v1_set_proto_init() }

@@ -112,6 +112,8 @@ def _enqueuing(db: Any, queue: str, payload: object, hooks: Sequence[Hook], sche
         task = payload
     task, schema = _joining(task, "set", joined, schema)
     with _request(queue, task, hooks) as request:
+        if task.id not in ("", None):
+            _outbox_memory.chosen_ids.note(request.queue, request.task.task_id)
         yield insert(db, schema, _row_of(request)), request.task.task_id
     _outbox_memory.tasks.note(request.task.task_id, request.queue)
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Tuple, Union
+from typing import Optional, Tuple, Union
 
 from fila._base import _clock
 from fila._base._arguments import OnlyForOutbox
@@ -11,7 +11,6 @@ from fila.errors import NotDone, TaskFailed
 from fila.tasks import FinishedSet, Receipt, Result
 
 _THIS_PROCESS = object()  # an unpickled copy is another object
-_CLOCK_DRIFT = 1.001  # between this machine and the nodes, at most
 
 
 @dataclass(frozen=True)
@@ -69,10 +68,11 @@ class OutboxSet(OnlyForOutbox):
         opened._opened = _THIS_PROCESS, _clock.now()
         return opened
 
-    def _is_newer_than(self, seconds: float) -> bool:
-        """Whether its row was written less than so long ago. Only the process that wrote it can know."""
-        process, since = self._opened
-        return process is _THIS_PROCESS and (_clock.now() - since) * _CLOCK_DRIFT < seconds
+    @property
+    def _written(self) -> Optional[float]:
+        """By _clock.now(), so only the process that wrote the row knows it."""
+        process, when = self._opened
+        return when if process is _THIS_PROCESS else None
 
     def __repr__(self) -> str:
         return f"<OutboxSet {self.name}>"

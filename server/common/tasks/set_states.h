@@ -15,19 +15,11 @@ inline constexpr int kInnerSetLevelsMax = 32;
 // The most members that one command cancels or redrives.
 inline constexpr int kChangedMembersMax = 1000;
 
-// How long a set keeps its name after it has finished, and its members after its follow-up task has ended.
-inline constexpr int64_t kFinishedSetKeptUs = 600'000'000;
-
 // An outbox can open its set in each transaction. If that set is deleted or abandoned halfway, the next open would
 // begin a set without the earlier members. So a tombstone refuses it: a finished set under this name, without members.
 // These names sort after all others.
 inline std::string TombstoneName(std::string_view set) { return std::string("~").append(set); }
 inline bool IsTombstone(const storage::v1::SetState& set) { return set.name().starts_with('~'); }
-
-// In cluster time. The set has finished.
-inline int64_t FinishedAtUs(const storage::v1::SetState& set) {
-  return (set.lists_members() ? set.name_free_us() : set.forget_us()) - kFinishedSetKeptUs;
-}
 
 // Whether only its failed members keep the set from finishing.
 inline bool HasFailed(const storage::v1::SetState& set) {

@@ -236,13 +236,40 @@ class Sets(Case):
         outbox.close_set(self.db, first)
         self.relay()
         second = outbox.open_set(self.db, "nightly", "zips")
-        with self.assertRaisesRegex(fila.Conflict, "an earlier set named nightly finished"):
+        with self.assertRaisesRegex(fila.Conflict, "an earlier set named nightly has finished"):
             CLUSTER.client.wait_set(second)
         with mock.patch.object(_set_calls, "NAME_KEPT_SECONDS", 0), \
                 self.assertRaisesRegex(fila.NotDone, "has not come from the outbox"):
             CLUSTER.client.wait_set(second, timeout=0.2)
         for own in first, pickle.loads(pickle.dumps(first)):
             self.assertEqual(CLUSTER.client.wait_set(own).state, "finished")
+
+    def test_a_wait_knows_that_its_rows_came_after_the_set_had_finished(self) -> None:
+        first = outbox.open_set(self.db, "nightly", "zips")
+        outbox.enqueue(self.db, "mail", "x", set=first)
+        outbox.close_set(self.db, first)
+        self.relay()
+        second = outbox.open_set(self.db, "nightly", "zips")
+        self.delivered()
+        self.assertRaises(fila.Conflict, CLUSTER.client.wait_set, second)
+
+    def test_a_wait_for_a_batch_that_runs_again_does_not_report_the_last_failure(self) -> None:
+        def write() -> fila.OutboxSet:
+            batch = outbox.open_set(self.db, "import", "reports", require_success=True)
+            outbox.enqueue(self.db, "mail", "x", id="row-1", set=batch)
+            outbox.close_set(self.db, batch)
+            return batch
+
+        first = write()
+        self.relay()
+        CLUSTER.client.cancel_set_members("import")
+        self.assertRaises(fila.SetFailed, CLUSTER.client.wait_set, first)
+        second = write()
+        waiting = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(CLUSTER.client.wait_set, second, 60)
+        self.assertRaisesRegex(fila.NotDone, "has not come from the outbox", CLUSTER.client.wait_set, second, 0.1)
+        self.relay()
+        self.delivered()
+        self.assertEqual((waiting.result().done, waiting.result().failed), (1, 0))
 
     def test_a_mix_with_direct_calls_fails_at_once(self) -> None:
         class Joining(fila.Hook):
@@ -308,6 +335,27 @@ class Waits(Case):
         self.relay()
         CLUSTER.run_tasks(fila.worker("mail")(lambda task: "sent"))
         self.assertEqual(waiting.result().text, "sent")
+
+    def test_a_wait_for_a_task_that_runs_again_does_not_report_the_last_failure(self) -> None:
+        def reject(task: fila.Task) -> None:
+            raise fila.Reject("bad")
+
+        def kill() -> None:
+            self.assertRaises(fila.Reject, CLUSTER.run_tasks, fila.worker("mail")(reject))
+
+        client = CLUSTER.client
+        for task_id, fail in ("dead", kill), ("cancelled", lambda: client.cancel("mail", "cancelled")):
+            outbox.enqueue(self.db, "mail", "x", id=task_id)
+            self.relay()
+            fail()
+            self.assertRaises(fila.TaskFailed, client.wait, task_id, 1)
+            outbox.enqueue(self.db, "mail", "x", id=task_id)
+            self.assertRaisesRegex(fila.NotDone, "has not come from the outbox", client.wait, task_id, 0.1)
+            with mock.patch.object(_wait_limit, "ROW_SECONDS", 0.05):
+                self.assertRaises(fila.TaskFailed, client.wait, task_id)
+            self.relay()
+            CLUSTER.run_tasks(fila.worker("mail")(lambda task: "sent"))
+            self.assertEqual(client.wait(task_id).text, "sent")
 
     def test_other_unknown_ids_fail_at_once_and_a_row_that_never_comes_fails_later(self) -> None:
         client, task_id = CLUSTER.client, outbox.enqueue(self.db, "mail", "x")

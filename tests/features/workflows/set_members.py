@@ -59,6 +59,16 @@ class SetMembers(SetCase):
                 self.reject("partial")
         self.assertEqual(c.run("set", "members", "partial", "--results", "--state", "dead").returncode, 2)
 
+    def test_no_result_is_printed_if_a_later_one_was_cut(self) -> None:
+        c = self.cluster
+        self.open("cut")
+        for task_id, result in ("small", "1"), ("large", "x" * 70_000):
+            c.add("cut", task_id, set="cut")
+            c.call("queues/cut/tasks:ack", {"leases": [lease_of(c.lease("cut")[0]) | {"result_text": result}]})
+        failed = c.run("set", "members", "cut", "--results", "--state", "done")
+        self.assertEqual((failed.returncode, failed.stdout), (1, ""))
+        self.assertIn("the result of large", failed.stderr)
+
     def test_sets_wait_for_a_task_that_they_share_and_all_get_its_result(self) -> None:
         c = self.cluster
         for name in "first", "second":
@@ -124,7 +134,7 @@ class SetMembers(SetCase):
             c.fila("set", "close", name)
         self.reject("deep")
         self.assertEqual((c.counts("inner"), c.counts("outer")), (("FAILED", 0, 0, 1), ("FAILED", 0, 0, 1)))
-        self.assertIn("Accept their failures first", c.run("set", "close", "outer", "--accept-failures").stderr)
+        self.assertIn("Wait for them. If `fila set list`", c.run("set", "close", "outer", "--accept-failures").stderr)
         self.assertEqual([one["inner_set"] for one in c.json("set", "members", "outer")], ["inner"])
         self.assertEqual(c.fila("set", "redrive", "outer"), "redrove 1 member\n")
         self.finish("deep")

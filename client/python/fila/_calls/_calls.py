@@ -203,6 +203,7 @@ class Calls:
                                             task_id=_arguments.label("receipt.task_id", receipt.task_id))
         limit = WaitLimit(timeout, self.timeout)
         may_be_a_row = (request.queue or "default") in _outbox_memory.tasks.queues_of(request.task_id)
+        written = _outbox_memory.chosen_ids.of(request.queue or "default", request.task_id)
         while True:
             try:
                 response = yield from self._wait_once(request, limit)
@@ -210,6 +211,9 @@ class Calls:
                 if not may_be_a_row:
                     raise
                 yield from limit.await_row(f"task {receipt.task_id}", missing)
+                continue
+            if may_be_a_row and limit.expects_row and _outbox_memory.is_newer(written, response.age):
+                yield from limit.pause_for_row(f"task {receipt.task_id}")  # that will run the failed task again
                 continue
             may_be_a_row = False
             if response.end == queue_pb2.TASK_END_DONE:

@@ -53,11 +53,11 @@ def members_request(which: Union[AnySet, OutboxSet], state: str) -> set_pb2.List
 
 def _refuse_earlier_set(wanted: OutboxSet, response: set_pb2.GetSetResponse) -> None:
     """Until the relay has sent the row that opens a set, its name finds the last set that had it."""
-    age = response.finished_for.ToNanoseconds() / 1e9
-    if not wanted._is_newer_than(age):
+    is_own = response.set.from_outbox and not _outbox_memory.is_newer(wanted._written, response.since_open)
+    if is_own or response.set.state != set_pb2.SET_STATE_FINISHED:
         return
-    why = f"an earlier set named {wanted.name} finished {age:.0f} s ago"
-    if age + ROW_SECONDS < NAME_KEPT_SECONDS:
+    why = f"an earlier set named {wanted.name} has finished"
+    if response.set.from_outbox and response.since_open.seconds + ROW_SECONDS < NAME_KEPT_SECONDS:
         raise Conflict(f"{why}, and keeps that name for 10 minutes, so the relay refuses these rows. Give each batch "
                        "its own name", reason="SET_FINISHED")
     raise NotFound(why, reason="SET_NOT_FOUND")
@@ -142,6 +142,10 @@ class SetCalls:
             if found.state == "finished":
                 return found
             if found.state == "failed":
+                written = which._written if isinstance(which, OutboxSet) else None
+                if limit.expects_row and _outbox_memory.is_newer(written, response.since_change):
+                    yield from limit.pause_for_row(f"set {name}")  # its rows may run the failed members again
+                    continue
                 raise SetFailed(f"set {found.name} requires success, but {found.failed} of its members failed; redrive "
                                 "them, or close it with accept_failures=True")
             if not limit.left:

@@ -34,20 +34,28 @@ class WaitLimit:
     def left(self) -> float:
         return max(0.0, self._until - _clock.now())
 
+    @property
+    def expects_row(self) -> bool:
+        """Whether a row of an outbox still has time to arrive."""
+        return _clock.now() - self._began <= ROW_SECONDS
+
     def pause(self) -> Steps[None]:
         """Between two looks; longer each time."""
         yield Pause(min(self._pause, self.left))
         self._pause = min(self._pause * 1.5, POLL_MOST)
 
+    def pause_for_row(self, what: str) -> Steps[None]:
+        if not self.left:
+            raise NotDone(f"{what} has not come from the outbox within {self.seconds:g} s") from None
+        yield from self.pause()
+
     def await_row(self, what: str, missing: NotFound) -> Steps[None]:
         """Pauses after the cluster did not know what this process has written to an outbox, or gives up."""
         why = "its transaction was not committed, or `fila outbox status` says why its row stays"
-        if not self.left:
-            raise NotDone(f"{what} has not come from the outbox within {self.seconds:g} s") from None
-        if _clock.now() - self._began > ROW_SECONDS:
+        if self.left and not self.expects_row:
             missing.args = (f"{what} has not come from the outbox within {ROW_SECONDS:g} s: {why}. {missing}",)
             raise missing
-        yield from self.pause()
+        yield from self.pause_for_row(what)
 
     def call(self, call: Callable[[float, float], Steps[Any]], wait_most: float = 0.0) -> Steps[Any]:
         """`call` gets its timeout, and how long the node can wait on top."""

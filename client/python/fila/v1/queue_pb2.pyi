@@ -505,18 +505,20 @@ class WaitTaskRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., wait: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class WaitTaskResponse(_message.Message):
-    __slots__ = ["end", "reason", "replaced_by", "result", "result_problem"]
+    __slots__ = ["age", "end", "reason", "replaced_by", "result", "result_problem"]
+    AGE_FIELD_NUMBER: _ClassVar[int]
     END_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
     REPLACED_BY_FIELD_NUMBER: _ClassVar[int]
     RESULT_FIELD_NUMBER: _ClassVar[int]
     RESULT_PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    age: _duration_pb2.Duration
     end: TaskEnd
     reason: str
     replaced_by: str
     result: bytes
     result_problem: str
-    def __init__(self, end: _Optional[_Union[TaskEnd, str]] = ..., result: _Optional[bytes] = ..., reason: _Optional[str] = ..., result_problem: _Optional[str] = ..., replaced_by: _Optional[str] = ...) -> None: ...
+    def __init__(self, end: _Optional[_Union[TaskEnd, str]] = ..., result: _Optional[bytes] = ..., reason: _Optional[str] = ..., result_problem: _Optional[str] = ..., replaced_by: _Optional[str] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class WorkerInfo(_message.Message):
     __slots__ = ["host", "library"]

@@ -80,14 +80,16 @@ class GetSetRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., consistency: _Optional[_Union[_admin_pb2.ReadConsistency, str]] = ...) -> None: ...
 
 class GetSetResponse(_message.Message):
-    __slots__ = ["finished_for", "index", "set"]
-    FINISHED_FOR_FIELD_NUMBER: _ClassVar[int]
+    __slots__ = ["index", "set", "since_change", "since_open"]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     SET_FIELD_NUMBER: _ClassVar[int]
-    finished_for: _duration_pb2.Duration
+    SINCE_CHANGE_FIELD_NUMBER: _ClassVar[int]
+    SINCE_OPEN_FIELD_NUMBER: _ClassVar[int]
     index: int
     set: TaskSet
-    def __init__(self, set: _Optional[_Union[TaskSet, _Mapping]] = ..., index: _Optional[int] = ..., finished_for: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    since_change: _duration_pb2.Duration
+    since_open: _duration_pb2.Duration
+    def __init__(self, set: _Optional[_Union[TaskSet, _Mapping]] = ..., index: _Optional[int] = ..., since_open: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., since_change: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class ListSetMembersRequest(_message.Message):
     __slots__ = ["consistency", "name", "page_size", "page_token", "states", "with_results"]

@@ -4,7 +4,6 @@
 
 #include "common/proto/proto_time.h"
 #include "common/text/follow_up_id.h"
-#include "server/common/tasks/set_states.h"
 #include "server/frontend/grpc/core/entry.h"
 #include "server/frontend/shared/requests/admin_validation.h"
 #include "server/frontend/shared/requests/bounds.h"
@@ -55,10 +54,11 @@ storage::v1::ChangeSetCommand* BeginSetChange(const storage::v1::SetPage& found,
 }
 
 Error SetHasInnerSets() {
-  return {
-      .code = grpc::StatusCode::FAILED_PRECONDITION,
-      .reason = "SET_HAS_INNER_SETS",
-      .message = "Sets inside this one have not finished. Accept their failures first; `fila set members` lists them."};
+  return {.code = grpc::StatusCode::FAILED_PRECONDITION,
+          .reason = "SET_HAS_INNER_SETS",
+          .message =
+              "Sets inside this one have not finished. Wait for them. If `fila set list` shows one as failed, accept "
+              "its failures first."};
 }
 
 grpc::Status CloseSet(const storage::v1::SetPage& found, const v1::CloseSetRequest& request,
@@ -97,9 +97,12 @@ void GetSet(const storage::v1::SetPage& found, v1::GetSetResponse* response) {
   const storage::v1::SetState& set = found.sets(0);
   FillSet(set, response->mutable_set());
   response->set_index(found.index());
-  if (!set.finished()) return;
-  const int64_t age_us = std::max<int64_t>(found.now_us() - FinishedAtUs(set), 0);
-  *response->mutable_finished_for() = ToProto(absl::Microseconds(age_us));
+  if (!set.from_outbox()) return;
+  const auto since = [&found](int64_t time_us) {
+    return ToProto(absl::Microseconds(std::max<int64_t>(found.now_us() - time_us, 0)));
+  };
+  *response->mutable_since_open() = since(set.opened_us());
+  *response->mutable_since_change() = since(set.changed_us() == 0 ? set.opened_us() : set.changed_us());
 }
 
 void ListSets(const storage::v1::SetPage& page, v1::ListSetsResponse* response) {

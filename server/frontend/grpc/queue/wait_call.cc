@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/time/clock.h"
+#include "common/proto/proto_time.h"
 #include "server/frontend/grpc/core/find_task.h"
 #include "server/frontend/grpc/core/read_call.h"
 #include "server/frontend/shared/requests/bounds.h"
@@ -118,11 +119,16 @@ grpc::Status WaitCall::Read() {
   query.add_task_ids(task_id_);
   const absl::StatusOr<storage::v1::TaskPage> open = env_->backend->reads().ListTasks(query);
   if (!open.ok()) return ReadError(open.status(), queue_);
+  const auto tell_age = [&](int64_t since_us) {
+    if (since_us == 0) return;
+    *response_->mutable_age() = ToProto(absl::Microseconds(std::max<int64_t>(open->cluster_time_us() - since_us, 0)));
+  };
   if (!open->tasks().empty()) {
     const storage::v1::TaskDetails& task = open->tasks(0);
     if (task.state() != storage::v1::TASK_STATE_DEAD) return grpc::Status::OK;
     response_->set_end(v1::TASK_END_DEAD);
     response_->set_reason(WhyDead(task));
+    if (!task.attempts().empty()) tell_age(task.attempts().rbegin()->ended_us());
     // The page has only the last attempt. If the ttl ended, an earlier one may say more.
     const bool too_late = !task.attempts().empty() && task.attempts(0).end() == storage::v1::ATTEMPT_END_TOO_LATE;
     if (!too_late || task.attempt() == 0) return grpc::Status::OK;
@@ -147,6 +153,7 @@ grpc::Status WaitCall::Read() {
   if (!cancelled && task->state() != storage::v1::TASK_STATE_ENDED) return grpc::Status::OK;  // added just now
   response_->set_end(cancelled ? v1::TASK_END_CANCELLED : v1::TASK_END_DONE);
   response_->set_reason(WhyCancelled(*task));
+  if (cancelled) tell_age(task->enqueued_us());
   response_->set_replaced_by(task->replaced_by());
   response_->set_result(std::move(*task->mutable_result()));
   response_->set_result_problem(task->result_problem());

@@ -242,12 +242,13 @@ Error SetFromOutbox(std::string_view name) {
 }
 
 Error SetGone(std::string_view name) {
-  return {.code = StatusCode::ALREADY_EXISTS,
-          .reason = "SET_GONE",
-          .message = absl::StrCat("This set was deleted or abandoned before its close, so a new one would lack its ",
-                                  "earlier members. Use another name, or start over with `fila set delete --force ",
-                                  std::string(name), "`."),
-          .metadata = {{"set", std::string(name)}}};
+  return {
+      .code = StatusCode::ALREADY_EXISTS,
+      .reason = "SET_GONE",
+      .message = absl::StrCat("This set was deleted or abandoned before its close, so a new one would lack its ",
+                              "earlier members. Delete the refused rows, and write the whole batch again. Give it ",
+                              "another name, or free this one with `fila set delete --force ", std::string(name), "`."),
+      .metadata = {{"set", std::string(name)}}};
 }
 
 Error SetNotOpen() {

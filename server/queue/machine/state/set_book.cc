@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/invariant.h"
+#include "server/common/tasks/set_states.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/enqueue_parser.h"
@@ -82,6 +83,7 @@ void SetBook::Recount(SetState* set, MemberState before, MemberState after) {
   const bool had_failed = HasFailed(*set);
   AddToCount(before, -1, set);
   AddToCount(after, 1, set);
+  if (set->from_outbox()) set->set_changed_us(entry_.now_us);
   NoteActivity(entry_.now_us, set);
   HoldParent(set);
   Put(*set);
@@ -204,7 +206,10 @@ void SetBook::Open(const storage::v1::ChangeSetCommand& command, storage::v1::Se
   SetState* set = outcome->mutable_set();
   if (Find(command.name(), set)) {
     if (set->name_free_us() == 0 || set->name_free_us() > entry_.now_us) {
-      return outcome->set_status(Compare(*set, definition));
+      outcome->set_status(Compare(*set, definition));
+      if (outcome->status() != storage::v1::SET_STATUS_OK || !set->from_outbox() || set->finished()) return;
+      set->set_opened_us(entry_.now_us);
+      return Put(*set);
     }
     GiveUpName(set);
     set->Clear();
@@ -226,6 +231,7 @@ void SetBook::Open(const storage::v1::ChangeSetCommand& command, storage::v1::Se
     set->set_count_redriven(true);
     set->set_require_success(definition.require_success() || parent.require_success());
     set->set_from_outbox(definition.from_outbox());
+    if (set->from_outbox()) set->set_opened_us(entry_.now_us);
   }
   set->set_name(command.name());
   set->set_number(meta_.next_token++);
@@ -290,6 +296,7 @@ void SetBook::FailInParent(const SetState& set) {
 
 void SetBook::Close(SetState* set) {
   set->set_closed(true);
+  if (set->from_outbox()) set->set_changed_us(entry_.now_us);
   set->set_forget_us(0);
   PlanLook(set);
   HoldParent(set);

@@ -18,12 +18,14 @@
 #include <vector>
 
 #include "fila/storage/v1/command.pb.h"
-#include "server/common/tasks/set_states.h"
 #include "server/queue/machine/state/applied_entry.h"
 #include "server/queue/machine/state/member_records.h"
 
 namespace fila::queue {
 
+// How long a set keeps its name after it has finished, and its members after its follow-up task has ended.
+inline constexpr int64_t kFinishedSetKeptUs = 600'000'000;
+// As long as a set can be idle.
 inline constexpr int64_t kTombstoneKeptUs = int64_t{366} * 86'400'000'000;
 // What a set tells its follow-up task: its name, and how many members are done and have failed.
 inline constexpr std::array<std::string_view, 3> kSetHeaders = {"fila-set", "fila-set-done", "fila-set-failed"};

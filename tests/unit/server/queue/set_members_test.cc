@@ -420,6 +420,21 @@ TEST_F(OutboxSetTest, OnlyForceFreesTheNameOfOneThatWasDeletedHalfway) {
   ExpectOnlyQueuesAreLeft();
 }
 
+TEST_F(OutboxSetTest, ItKnowsWhenItLastTookAnOpenAndWhenItsCountsChanged) {
+  FillHalf();
+  const int64_t filled_us = Read().changed_us();
+  Idle(kSecondUs);
+  OpenFromOutbox();
+  const int64_t reopened_us = Read().opened_us();
+  EXPECT_GE(reopened_us, filled_us + kSecondUs);
+  EXPECT_EQ(Read().changed_us(), filled_us);
+  Run({Close()});
+  EXPECT_GE(Read().changed_us(), reopened_us);
+  Idle(kSecondUs);
+  OpenFromOutbox();
+  EXPECT_EQ(Read().opened_us(), reopened_us);
+}
+
 TEST_F(OutboxSetTest, ADirectOpenTakesTheNameOfOneThatIsGone) {
   FillHalf();
   Run({Delete(false), Open()});
