@@ -129,8 +129,8 @@ std::string TableShape::Rows() const {
       ")");
 }
 
-// OFFSET and the pair keep the planner on the index, whatever its statistics say. Without the index, one scan looks each row's set
-// up in a JSON object.
+// OFFSET and the pair keep the planner on the index, whatever its statistics say. Without the index, one scan looks
+// each row's set up in a JSON object.
 std::string TableShape::RowsOfSets(Naming naming, const std::vector<std::string>& literals, int64_t last) const {
   const bool of_members = naming == Naming::kMember;
   const std::string names = absl::StrCat("ARRAY[", absl::StrJoin(literals, ","), "]::text[]");
