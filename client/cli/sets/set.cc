@@ -200,7 +200,7 @@ void DeclareSet(Command fila) {
   set.Add("list", "show all sets", RunSetList);
   DeclareSetMembers(set);
   add("delete", "forget a set and its results, without adding its follow-up task; its members stay", RunSetDelete)
-      .Flag("--force", to.force, "let an outbox use the name again; also works once the set is deleted or abandoned");
+      .Flag("--force", to.force, "also free the name for an outbox, even if the set is already gone");
 }
 
 }  // namespace fila::cli

@@ -654,11 +654,11 @@ type GetSetResponse struct {
 	Set *TaskSet `protobuf:"bytes,1,opt,name=set,proto3" json:"set,omitempty"`
 	// The log index that this response reflects.
 	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
-	// Only with from_outbox: how long ago an open was last taken, before the set finished. With this, a writer can tell
-	// whether the relay has sent its row yet.
+	// Only with from_outbox: the time since the last open; those after the set finished don't count. With this, a writer
+	// can tell whether the relay has sent its row yet.
 	SinceOpen *durationpb.Duration `protobuf:"bytes,3,opt,name=since_open,json=sinceOpen,proto3" json:"since_open,omitempty"`
-	// Only with from_outbox: how long ago a member was last added or changed its state, or the set was closed.
-	SinceChange   *durationpb.Duration `protobuf:"bytes,4,opt,name=since_change,json=sinceChange,proto3" json:"since_change,omitempty"`
+	// The same for the last close, if there was one.
+	SinceClose    *durationpb.Duration `protobuf:"bytes,4,opt,name=since_close,json=sinceClose,proto3" json:"since_close,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -714,9 +714,9 @@ func (x *GetSetResponse) GetSinceOpen() *durationpb.Duration {
 	return nil
 }
 
-func (x *GetSetResponse) GetSinceChange() *durationpb.Duration {
+func (x *GetSetResponse) GetSinceClose() *durationpb.Duration {
 	if x != nil {
-		return x.SinceChange
+		return x.SinceClose
 	}
 	return nil
 }
@@ -1468,13 +1468,14 @@ const file_fila_v1_set_proto_rawDesc = "" +
 	"\awarning\x18\x03 \x01(\v2\x14.fila.v1.TaskWarningR\awarning\"_\n" +
 	"\rGetSetRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12:\n" +
-	"\vconsistency\x18\x02 \x01(\x0e2\x18.fila.v1.ReadConsistencyR\vconsistency\"\xc2\x01\n" +
+	"\vconsistency\x18\x02 \x01(\x0e2\x18.fila.v1.ReadConsistencyR\vconsistency\"\xc0\x01\n" +
 	"\x0eGetSetResponse\x12\"\n" +
 	"\x03set\x18\x01 \x01(\v2\x10.fila.v1.TaskSetR\x03set\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x128\n" +
 	"\n" +
-	"since_open\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\tsinceOpen\x12<\n" +
-	"\fsince_change\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\vsinceChange\"\x89\x01\n" +
+	"since_open\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\tsinceOpen\x12:\n" +
+	"\vsince_close\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\n" +
+	"sinceClose\"\x89\x01\n" +
 	"\x0fListSetsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -1598,7 +1599,7 @@ var file_fila_v1_set_proto_depIdxs = []int32{
 	23, // 8: fila.v1.GetSetRequest.consistency:type_name -> fila.v1.ReadConsistency
 	2,  // 9: fila.v1.GetSetResponse.set:type_name -> fila.v1.TaskSet
 	20, // 10: fila.v1.GetSetResponse.since_open:type_name -> google.protobuf.Duration
-	20, // 11: fila.v1.GetSetResponse.since_change:type_name -> google.protobuf.Duration
+	20, // 11: fila.v1.GetSetResponse.since_close:type_name -> google.protobuf.Duration
 	23, // 12: fila.v1.ListSetsRequest.consistency:type_name -> fila.v1.ReadConsistency
 	2,  // 13: fila.v1.ListSetsResponse.sets:type_name -> fila.v1.TaskSet
 	1,  // 14: fila.v1.SetMember.state:type_name -> fila.v1.SetMemberState

@@ -135,7 +135,8 @@ def _opening(db: Any, name: str, queue: str, payload: object, abandon_after: Opt
     if task.id not in ("", None) or task.at is not None:
         raise _arguments.invalid("payload", "a set's follow-up task can have neither `id` nor `at`")
     with _request(queue, task, hooks, follow_up=True) as request:
-        yield insert(db, schema, _row_of(request, **opening)), OutboxSet._of(name, request.queue, schema)
+        opened = OutboxSet._of(name, request.queue, schema)  # first: with autocommit, the relay can outrun the answer
+        yield insert(db, schema, _row_of(request, **opening)), opened
     _outbox_memory.sets.note(name, request.queue)
 
 
@@ -144,6 +145,7 @@ def _close(db: Any, closed: OutboxSet) -> object:
         raise _arguments.wrong_type("set", "what fila.outbox.open_set(db, ...) returns", closed)
     request = queue_pb2.EnqueueRequest(queue=closed._queue, task=queue_pb2.NewTask(task_id=new_id()))
     outcome = insert(db, closed._schema, _row_of(request, close_set=closed.name))
+    closed._closes = True
     _outbox_memory.sets.note(closed.name, closed._queue)
     return outcome
 

@@ -55,7 +55,8 @@ class OutboxSet(OnlyForOutbox):
     name: str  # the set's name
     _queue: str
     _schema: str
-    _opened: Tuple[object, float]  # which process wrote its row, and when
+    _opened: Tuple[object, float]  # which process wrote its row, and a time before it did
+    _closes: bool = False  # a row that closes it was written with this object
 
     def __init__(self, *_: object) -> None:
         """Raises TypeError."""

@@ -47,7 +47,8 @@ void TaskMachine::ChangeSet(const storage::v1::ChangeSetCommand& command, Comman
   }
   if (!known) return outcome->set_status(storage::v1::SET_STATUS_NOT_FOUND);
   const bool accepts = command.accept_failures() && set.require_success() && !set.finished();
-  if (command.close() && (!set.closed() || accepts)) {
+  const bool notes_time = set.from_outbox() && !set.finished();
+  if (command.close() && (!set.closed() || accepts || notes_time)) {
     if (accepts) set.set_require_success(false);
     sets_.Close(&set);
     if (CanFinish(set)) FinishSet(&set);

@@ -91,10 +91,10 @@ void ShiftSet(std::string_view value, int64_t shift_us, std::string* out) {
   int64_t look_us = set.look_us();
   int64_t name_free_us = set.name_free_us();
   int64_t opened_us = set.opened_us();
-  int64_t changed_us = set.changed_us();
-  ShiftTimes(shift_us, {&forget_us, &look_us, &name_free_us, &opened_us, &changed_us});
+  int64_t closed_us = set.closed_us();
+  ShiftTimes(shift_us, {&forget_us, &look_us, &name_free_us, &opened_us, &closed_us});
   set.set_opened_us(opened_us);
-  set.set_changed_us(changed_us);
+  set.set_closed_us(closed_us);
   set.set_name_free_us(name_free_us);
   set.set_forget_us(forget_us);
   set.set_look_us(look_us);

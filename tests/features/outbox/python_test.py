@@ -267,9 +267,30 @@ class Sets(Case):
         second = write()
         waiting = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(CLUSTER.client.wait_set, second, 60)
         self.assertRaisesRegex(fila.NotDone, "has not come from the outbox", CLUSTER.client.wait_set, second, 0.1)
+        # As if the relay were halfway through a large batch.
+        self.db.execute("UPDATE fila_outbox SET error = 'later' WHERE options ? 'close_set'")
+        self.relay()
+        CLUSTER.client.cancel_set_members("import")
+        self.assertRaisesRegex(fila.NotDone, "has not come from the outbox", CLUSTER.client.wait_set, second, 0.1)
+        self.db.execute("UPDATE fila_outbox SET error = NULL")
+        self.relay()
+        self.assertIsInstance(waiting.exception(), fila.SetFailed)
+        third = write()
         self.relay()
         self.delivered()
-        self.assertEqual((waiting.result().done, waiting.result().failed), (1, 0))
+        self.assertEqual(CLUSTER.client.wait_set(third).done, 1)
+
+    def test_a_wait_knows_its_set_although_the_relay_was_faster_than_the_answer_to_the_insert(self) -> None:
+        insert = outbox.insert
+
+        def slow_insert(*arguments: Any) -> None:
+            insert(*arguments)
+            self.relay()
+
+        with mock.patch.object(outbox, "insert", slow_insert):
+            album = outbox.open_set(self.db, "album", "zips")
+            outbox.close_set(self.db, album)
+        self.assertEqual(CLUSTER.client.wait_set(album).state, "finished")
 
     def test_a_mix_with_direct_calls_fails_at_once(self) -> None:
         class Joining(fila.Hook):

@@ -63,6 +63,11 @@ def _refuse_earlier_set(wanted: OutboxSet, response: set_pb2.GetSetResponse) -> 
     raise NotFound(why, reason="SET_NOT_FOUND")
 
 
+def _has_arrived(wanted: OutboxSet, response: set_pb2.GetSetResponse) -> bool:
+    """The relay sends a close only after all members, so it says more than the open."""
+    return not _outbox_memory.is_newer(wanted._written, response.since_close if wanted._closes else response.since_open)
+
+
 class SetCalls:
     """Threads can share it."""
 
@@ -142,8 +147,7 @@ class SetCalls:
             if found.state == "finished":
                 return found
             if found.state == "failed":
-                written = which._written if isinstance(which, OutboxSet) else None
-                if limit.expects_row and _outbox_memory.is_newer(written, response.since_change):
+                if isinstance(which, OutboxSet) and limit.expects_row and not _has_arrived(which, response):
                     yield from limit.pause_for_row(f"set {name}")  # its rows may run the failed members again
                     continue
                 raise SetFailed(f"set {found.name} requires success, but {found.failed} of its members failed; redrive "

@@ -80,16 +80,16 @@ class GetSetRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., consistency: _Optional[_Union[_admin_pb2.ReadConsistency, str]] = ...) -> None: ...
 
 class GetSetResponse(_message.Message):
-    __slots__ = ["index", "set", "since_change", "since_open"]
+    __slots__ = ["index", "set", "since_close", "since_open"]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     SET_FIELD_NUMBER: _ClassVar[int]
-    SINCE_CHANGE_FIELD_NUMBER: _ClassVar[int]
+    SINCE_CLOSE_FIELD_NUMBER: _ClassVar[int]
     SINCE_OPEN_FIELD_NUMBER: _ClassVar[int]
     index: int
     set: TaskSet
-    since_change: _duration_pb2.Duration
+    since_close: _duration_pb2.Duration
     since_open: _duration_pb2.Duration
-    def __init__(self, set: _Optional[_Union[TaskSet, _Mapping]] = ..., index: _Optional[int] = ..., since_open: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., since_change: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, set: _Optional[_Union[TaskSet, _Mapping]] = ..., index: _Optional[int] = ..., since_open: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., since_close: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class ListSetMembersRequest(_message.Message):
     __slots__ = ["consistency", "name", "page_size", "page_token", "states", "with_results"]

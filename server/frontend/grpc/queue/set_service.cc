@@ -102,7 +102,7 @@ void GetSet(const storage::v1::SetPage& found, v1::GetSetResponse* response) {
     return ToProto(absl::Microseconds(std::max<int64_t>(found.now_us() - time_us, 0)));
   };
   *response->mutable_since_open() = since(set.opened_us());
-  *response->mutable_since_change() = since(set.changed_us() == 0 ? set.opened_us() : set.changed_us());
+  if (set.closed()) *response->mutable_since_close() = since(set.closed_us());
 }
 
 void ListSets(const storage::v1::SetPage& page, v1::ListSetsResponse* response) {

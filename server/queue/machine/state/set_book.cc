@@ -83,7 +83,6 @@ void SetBook::Recount(SetState* set, MemberState before, MemberState after) {
   const bool had_failed = HasFailed(*set);
   AddToCount(before, -1, set);
   AddToCount(after, 1, set);
-  if (set->from_outbox()) set->set_changed_us(entry_.now_us);
   NoteActivity(entry_.now_us, set);
   HoldParent(set);
   Put(*set);
@@ -296,7 +295,7 @@ void SetBook::FailInParent(const SetState& set) {
 
 void SetBook::Close(SetState* set) {
   set->set_closed(true);
-  if (set->from_outbox()) set->set_changed_us(entry_.now_us);
+  if (set->from_outbox()) set->set_closed_us(entry_.now_us);
   set->set_forget_us(0);
   PlanLook(set);
   HoldParent(set);

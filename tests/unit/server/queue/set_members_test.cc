@@ -420,19 +420,22 @@ TEST_F(OutboxSetTest, OnlyForceFreesTheNameOfOneThatWasDeletedHalfway) {
   ExpectOnlyQueuesAreLeft();
 }
 
-TEST_F(OutboxSetTest, ItKnowsWhenItLastTookAnOpenAndWhenItsCountsChanged) {
-  FillHalf();
-  const int64_t filled_us = Read().changed_us();
-  Idle(kSecondUs);
+TEST_F(OutboxSetTest, ItNotesTheTimeOfEachOpenAndCloseUntilItHasFinished) {
+  const auto open_and_close = [this] {
+    Idle(kSecondUs);
+    OpenFromOutbox();
+    Run({Close()});
+    return std::array{Read().opened_us(), Read().closed_us()};
+  };
   OpenFromOutbox();
-  const int64_t reopened_us = Read().opened_us();
-  EXPECT_GE(reopened_us, filled_us + kSecondUs);
-  EXPECT_EQ(Read().changed_us(), filled_us);
-  Run({Close()});
-  EXPECT_GE(Read().changed_us(), reopened_us);
-  Idle(kSecondUs);
-  OpenFromOutbox();
-  EXPECT_EQ(Read().opened_us(), reopened_us);
+  Run({Join({"member"})});
+  const auto first = open_and_close();
+  const auto second = open_and_close();
+  EXPECT_GE(second[0], first[0] + kSecondUs);
+  EXPECT_GE(second[1], first[1] + kSecondUs);
+  AckNext();
+  EXPECT_EQ(open_and_close(), second);
+  EXPECT_EQ(FollowUps(), 1);
 }
 
 TEST_F(OutboxSetTest, ADirectOpenTakesTheNameOfOneThatIsGone) {
