@@ -150,15 +150,21 @@ TEST_F(WorkerEnd, TheNextAttemptOfATaskStopsTheOneBefore) {
 TEST_F(WorkerEnd, DoneAfterALostLeaseIsSentUnlessTheHandlerKnewOfTheLoss) {
   Put("late");
   Put("half");
-  std::latch redelivered(2);
+  std::latch late_is_redelivered(1);
+  std::latch both_are_lost(1);
   Worker& worker = Start({.parallelism = 4, .tasks_max = 4}, [&](const v1::LeasedTask& task, const Attempt& attempt) {
     if (task.lease_token() == 8) {
-      redelivered.count_down();
+      if (task.task_id() == "late") late_is_redelivered.count_down();
       return Verdict::Leave();
     }
+    if (task.task_id() == "half") late_is_redelivered.wait();
     Put(task.task_id(), absl::ZeroDuration(), 8);  // ends this attempt
-    redelivered.wait();
-    EXPECT_TRUE(task.task_id() == "late" || attempt.stop_requested());
+    if (task.task_id() == "half") {
+      // Another thread stops the attempts, so the next one can begin first. It finds the earlier loss no later.
+      AwaitStop(attempt.stop_token());
+      both_are_lost.count_down();
+    }
+    both_are_lost.wait();
     return Verdict::Done();
   });
   EXPECT_TRUE(worker.Wait().ok());
