@@ -33,6 +33,8 @@ inline constexpr Feature kFullGroups = {
     .level = 6, .name = "Limits on the tasks of groups", .since = "0.7.0", .apply_version = 10};
 inline constexpr Feature kSetMembers = {
     .level = 6, .name = "Lists of members and the new options of sets", .since = "0.7.0", .apply_version = 10};
+inline constexpr Feature kKeptLeases = {
+    .level = 6, .name = "Streams with a concurrency", .since = "0.7.0", .apply_version = 10};
 
 // The member with the lowest level, as last reported.
 struct OldestMember {

@@ -32,6 +32,8 @@ void Node::InstallState() {
   NoteUpgrade();
   clocks_.LoadDates();
   survey_.OnStateReplaced();
+  const LeaseNews gap{.kind = LeaseNews::kGap};
+  lease_feed_.Tell({&gap, 1});
   store_unusable_ = false;
   const queue::AppliedState state = store_->applied();
   if (damage.found()) {

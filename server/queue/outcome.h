@@ -9,6 +9,7 @@
 
 #include "common/cluster/ids.h"
 #include "fila/storage/v1/command.pb.h"
+#include "server/common/tasks/lease_news.h"
 #include "server/common/tasks/task_event.h"
 #include "server/common/tasks/task_time.h"
 
@@ -115,7 +116,8 @@ struct Hints {
   // These are exact, and in order. With `leases_loaded`, they count from zero, as in the first hints of a task state.
   std::vector<LeaseChange> leases = {};
   bool leases_loaded = false;
-  std::vector<TaskEvent> events = {};  // in order; without those of temporary queues
+  std::vector<TaskEvent> events = {};      // in order; without those of temporary queues
+  std::vector<LeaseNews> lease_news = {};  // in order; a purged lease is listed when it is swept
 };
 
 }  // namespace fila::queue

@@ -25,6 +25,7 @@ Shell::Variables VariablesOf(const v1::LeasedTask& task) {
                                                   {"FILA_GROUP", task.group()},
                                                   {"FILA_SET", task.set()},
                                                   {"FILA_HEADERS", Print(nlohmann::ordered_json(headers))}};
+  variables["FILA_ATTEMPTS_SINCE_REDRIVE"] = absl::StrCat(task.attempts_since_redrive());
   variables["FILA_PRIORITY"] = absl::StrCat(task.priority());
   if (!task.traceparent().empty()) variables["TRACEPARENT"] = task.traceparent();
   if (!task.tracestate().empty()) variables["TRACESTATE"] = task.tracestate();

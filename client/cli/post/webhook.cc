@@ -128,6 +128,7 @@ HttpFields WebhookFields(const v1::LeasedTask& task, const WebhookOptions& optio
   add("fila-queue", task.queue());
   add("fila-task-id", PercentEncoded(task.task_id()));
   add("fila-attempt", absl::StrCat(task.attempt()));
+  add("fila-attempts-since-redrive", absl::StrCat(task.attempts_since_redrive()));
   add("fila-snoozes", absl::StrCat(task.snoozes()));
   add("fila-group", PercentEncoded(task.group()));
   add("fila-priority", absl::StrCat(task.priority()));

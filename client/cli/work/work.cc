@@ -483,8 +483,8 @@ void DeclareWork(Command fila) {
   const Option exec = work.Text(
       "--exec", to.command,
       "run this shell command for each task, with the payload on its stdin and FILA_TASK_ID, FILA_QUEUE, FILA_ATTEMPT, "
-      "FILA_SNOOZES, FILA_GROUP, FILA_PRIORITY, FILA_SET, FILA_HEADER_<NAME>, FILA_HEADERS (JSON), TRACEPARENT and "
-      "TRACESTATE in its environment; it reports "
+      "FILA_ATTEMPTS_SINCE_REDRIVE, FILA_SNOOZES, FILA_GROUP, FILA_PRIORITY, FILA_SET, FILA_HEADER_<NAME>, "
+      "FILA_HEADERS (JSON), TRACEPARENT and TRACESTATE in its environment; it reports "
       "progress with: echo 3/10 a note > $FILA_PROGRESS; exit code 0 acknowledges the task, 65 rejects it for good, "
       "any other returns it for a retry; to snooze the task, it exits with 0 after: echo 60s: a reason > $FILA_SNOOZE "
       "(or, for its whole group: echo group 60s); the file $FILA_CHECKPOINT has what the last delivery wrote to it, "

@@ -231,6 +231,64 @@ func (TaskEnd) EnumDescriptor() ([]byte, []int) {
 	return file_fila_v1_queue_proto_rawDescGZIP(), []int{2}
 }
 
+// Why a lease has ended before its worker acked or nacked it.
+type LeaseEnd int32
+
+const (
+	// Never sent.
+	LeaseEnd_LEASE_END_UNSPECIFIED LeaseEnd = 0
+	// The task was cancelled, or its queue was purged or deleted.
+	LeaseEnd_LEASE_END_CANCELLED LeaseEnd = 1
+	// The attempt has reached its time limit.
+	LeaseEnd_LEASE_END_TIMED_OUT LeaseEnd = 2
+	// The lease has expired, an operator has released it, or it had ended before this stream began. Another worker may
+	// have the task.
+	LeaseEnd_LEASE_END_LOST LeaseEnd = 3
+)
+
+// Enum value maps for LeaseEnd.
+var (
+	LeaseEnd_name = map[int32]string{
+		0: "LEASE_END_UNSPECIFIED",
+		1: "LEASE_END_CANCELLED",
+		2: "LEASE_END_TIMED_OUT",
+		3: "LEASE_END_LOST",
+	}
+	LeaseEnd_value = map[string]int32{
+		"LEASE_END_UNSPECIFIED": 0,
+		"LEASE_END_CANCELLED":   1,
+		"LEASE_END_TIMED_OUT":   2,
+		"LEASE_END_LOST":        3,
+	}
+)
+
+func (x LeaseEnd) Enum() *LeaseEnd {
+	p := new(LeaseEnd)
+	*p = x
+	return p
+}
+
+func (x LeaseEnd) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (LeaseEnd) Descriptor() protoreflect.EnumDescriptor {
+	return file_fila_v1_queue_proto_enumTypes[3].Descriptor()
+}
+
+func (LeaseEnd) Type() protoreflect.EnumType {
+	return &file_fila_v1_queue_proto_enumTypes[3]
+}
+
+func (x LeaseEnd) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use LeaseEnd.Descriptor instead.
+func (LeaseEnd) EnumDescriptor() ([]byte, []int) {
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{3}
+}
+
 // A task to add.
 type NewTask struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1362,9 +1420,12 @@ type LeasedTask struct {
 	// What an earlier delivery has saved with LeaseRef.checkpoint. Absent if there is none.
 	Checkpoint []byte `protobuf:"bytes,20,opt,name=checkpoint,proto3,oneof" json:"checkpoint,omitempty"`
 	// As enqueued.
-	WebhookId     string `protobuf:"bytes,21,opt,name=webhook_id,json=webhookId,proto3" json:"webhook_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	WebhookId string `protobuf:"bytes,21,opt,name=webhook_id,json=webhookId,proto3" json:"webhook_id,omitempty"`
+	// Like `attempt`, but it is 1 again after a redrive. Compare this one with a limit of your own. It can be 0 while
+	// the cluster has a node of 0.6.0.
+	AttemptsSinceRedrive uint32 `protobuf:"varint,22,opt,name=attempts_since_redrive,json=attemptsSinceRedrive,proto3" json:"attempts_since_redrive,omitempty"`
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *LeasedTask) Reset() {
@@ -1542,6 +1603,13 @@ func (x *LeasedTask) GetWebhookId() string {
 		return x.WebhookId
 	}
 	return ""
+}
+
+func (x *LeasedTask) GetAttemptsSinceRedrive() uint32 {
+	if x != nil {
+		return x.AttemptsSinceRedrive
+	}
+	return 0
 }
 
 // Answers Dequeue.
@@ -2978,7 +3046,14 @@ type ConsumeStart struct {
 	// that it has not begun return to the queue at once, and the attempts don't count. Use `begun` before you begin one.
 	ReturnUnbegun bool `protobuf:"varint,4,opt,name=return_unbegun,json=returnUnbegun,proto3" json:"return_unbegun,omitempty"`
 	// Optional: the worker's host and library, for ListWorkers.
-	WorkerInfo    *WorkerInfo `protobuf:"bytes,5,opt,name=worker_info,json=workerInfo,proto3" json:"worker_info,omitempty"`
+	WorkerInfo *WorkerInfo `protobuf:"bytes,5,opt,name=worker_info,json=workerInfo,proto3" json:"worker_info,omitempty"`
+	// How many tasks you work on at once: 1-10,000. The node renews their leases. Each task takes up a slot until you ack
+	// or nack it, even if its lease has ended before. Can't be used with credit, credit_bytes or return_unbegun.
+	Concurrency uint32 `protobuf:"varint,6,opt,name=concurrency,proto3" json:"concurrency,omitempty"`
+	// With concurrency: up to 10,000 tasks of this queue that you got from an earlier stream and have not finished. They
+	// take up slots and are renewed like the others. Only task_id and lease_token are read. If a lease has already ended,
+	// you get LEASE_END_LOST for it, and it takes up no slot.
+	Held          []*LeaseRef `protobuf:"bytes,7,rep,name=held,proto3" json:"held,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3048,6 +3123,20 @@ func (x *ConsumeStart) GetWorkerInfo() *WorkerInfo {
 	return nil
 }
 
+func (x *ConsumeStart) GetConcurrency() uint32 {
+	if x != nil {
+		return x.Concurrency
+	}
+	return 0
+}
+
+func (x *ConsumeStart) GetHeld() []*LeaseRef {
+	if x != nil {
+		return x.Held
+	}
+	return nil
+}
+
 // One message of a Consume.
 type ConsumeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3069,7 +3158,10 @@ type ConsumeRequest struct {
 	//	*ConsumeRequest_Ack
 	//	*ConsumeRequest_Nack
 	//	*ConsumeRequest_Extend
-	Update        isConsumeRequest_Update `protobuf_oneof:"update"`
+	Update isConsumeRequest_Update `protobuf_oneof:"update"`
+	// With concurrency: the node leases no further task for this stream, though some may be on their way. It goes on
+	// renewing, and ends the stream with OK once you have acked or nacked them all.
+	NoMoreTasks   bool `protobuf:"varint,8,opt,name=no_more_tasks,json=noMoreTasks,proto3" json:"no_more_tasks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3166,6 +3258,13 @@ func (x *ConsumeRequest) GetExtend() *ExtendLeaseRequest {
 	return nil
 }
 
+func (x *ConsumeRequest) GetNoMoreTasks() bool {
+	if x != nil {
+		return x.NoMoreTasks
+	}
+	return false
+}
+
 type isConsumeRequest_Update interface {
 	isConsumeRequest_Update()
 }
@@ -3191,6 +3290,71 @@ func (*ConsumeRequest_Nack) isConsumeRequest_Update() {}
 
 func (*ConsumeRequest_Extend) isConsumeRequest_Update() {}
 
+// A task that you should stop working on. Nack it then, to free its slot; that changes nothing else. If the work got
+// done all the same, ack it.
+type EndedLease struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The task.
+	TaskId string `protobuf:"bytes,1,opt,name=task_id,json=taskId,proto3" json:"task_id,omitempty"`
+	// The token from LeasedTask.
+	LeaseToken uint64 `protobuf:"varint,2,opt,name=lease_token,json=leaseToken,proto3" json:"lease_token,omitempty"`
+	// Why.
+	Reason        LeaseEnd `protobuf:"varint,3,opt,name=reason,proto3,enum=fila.v1.LeaseEnd" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EndedLease) Reset() {
+	*x = EndedLease{}
+	mi := &file_fila_v1_queue_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EndedLease) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EndedLease) ProtoMessage() {}
+
+func (x *EndedLease) ProtoReflect() protoreflect.Message {
+	mi := &file_fila_v1_queue_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EndedLease.ProtoReflect.Descriptor instead.
+func (*EndedLease) Descriptor() ([]byte, []int) {
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *EndedLease) GetTaskId() string {
+	if x != nil {
+		return x.TaskId
+	}
+	return ""
+}
+
+func (x *EndedLease) GetLeaseToken() uint64 {
+	if x != nil {
+		return x.LeaseToken
+	}
+	return 0
+}
+
+func (x *EndedLease) GetReason() LeaseEnd {
+	if x != nil {
+		return x.Reason
+	}
+	return LeaseEnd_LEASE_END_UNSPECIFIED
+}
+
 // One response of a Consume.
 type ConsumeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3206,14 +3370,16 @@ type ConsumeResponse struct {
 	//	*ConsumeResponse_Nack
 	//	*ConsumeResponse_Extend
 	//	*ConsumeResponse_Error
-	Update        isConsumeResponse_Update `protobuf_oneof:"update"`
+	Update isConsumeResponse_Update `protobuf_oneof:"update"`
+	// With concurrency: leases that have ended. Read `tasks` first: a task can come together with its end.
+	Ended         []*EndedLease `protobuf:"bytes,7,rep,name=ended,proto3" json:"ended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ConsumeResponse) Reset() {
 	*x = ConsumeResponse{}
-	mi := &file_fila_v1_queue_proto_msgTypes[37]
+	mi := &file_fila_v1_queue_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3225,7 +3391,7 @@ func (x *ConsumeResponse) String() string {
 func (*ConsumeResponse) ProtoMessage() {}
 
 func (x *ConsumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_queue_proto_msgTypes[37]
+	mi := &file_fila_v1_queue_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3238,7 +3404,7 @@ func (x *ConsumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumeResponse.ProtoReflect.Descriptor instead.
 func (*ConsumeResponse) Descriptor() ([]byte, []int) {
-	return file_fila_v1_queue_proto_rawDescGZIP(), []int{37}
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ConsumeResponse) GetTasks() []*LeasedTask {
@@ -3294,6 +3460,13 @@ func (x *ConsumeResponse) GetError() *status.Status {
 		if x, ok := x.Update.(*ConsumeResponse_Error); ok {
 			return x.Error
 		}
+	}
+	return nil
+}
+
+func (x *ConsumeResponse) GetEnded() []*EndedLease {
+	if x != nil {
+		return x.Ended
 	}
 	return nil
 }
@@ -3422,7 +3595,7 @@ const file_fila_v1_queue_proto_rawDesc = "" +
 	"request_id\x18\x06 \x01(\tR\trequestId\x124\n" +
 	"\vworker_info\x18\a \x01(\v2\x13.fila.v1.WorkerInfoR\n" +
 	"workerInfo\x12\x1a\n" +
-	"\bprefetch\x18\b \x01(\rR\bprefetch\"\xe9\x06\n" +
+	"\bprefetch\x18\b \x01(\rR\bprefetch\"\x9f\a\n" +
 	"\n" +
 	"LeasedTask\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x17\n" +
@@ -3454,7 +3627,8 @@ const file_fila_v1_queue_proto_rawDesc = "" +
 	"checkpoint\x18\x14 \x01(\fH\x01R\n" +
 	"checkpoint\x88\x01\x01\x12\x1d\n" +
 	"\n" +
-	"webhook_id\x18\x15 \x01(\tR\twebhookId\x1a:\n" +
+	"webhook_id\x18\x15 \x01(\tR\twebhookId\x124\n" +
+	"\x16attempts_since_redrive\x18\x16 \x01(\rR\x14attemptsSinceRedrive\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
@@ -3566,14 +3740,16 @@ const file_fila_v1_queue_proto_rawDesc = "" +
 	"\frevoke_times\x18\x01 \x03(\v2..fila.v1.CheckRevokedResponse.RevokeTimesEntryR\vrevokeTimes\x1aZ\n" +
 	"\x10RevokeTimesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x120\n" +
-	"\x05value\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05value:\x028\x01\"\xe0\x01\n" +
+	"\x05value\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05value:\x028\x01\"\xa9\x02\n" +
 	"\fConsumeStart\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x1b\n" +
 	"\tworker_id\x18\x02 \x01(\tR\bworkerId\x12@\n" +
 	"\x0elease_duration\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\rleaseDuration\x12%\n" +
 	"\x0ereturn_unbegun\x18\x04 \x01(\bR\rreturnUnbegun\x124\n" +
 	"\vworker_info\x18\x05 \x01(\v2\x13.fila.v1.WorkerInfoR\n" +
-	"workerInfo\"\xa4\x02\n" +
+	"workerInfo\x12 \n" +
+	"\vconcurrency\x18\x06 \x01(\rR\vconcurrency\x12%\n" +
+	"\x04held\x18\a \x03(\v2\x11.fila.v1.LeaseRefR\x04held\"\xc8\x02\n" +
 	"\x0eConsumeRequest\x12+\n" +
 	"\x05start\x18\x01 \x01(\v2\x15.fila.v1.ConsumeStartR\x05start\x12\x16\n" +
 	"\x06credit\x18\x02 \x01(\rR\x06credit\x12!\n" +
@@ -3581,15 +3757,23 @@ const file_fila_v1_queue_proto_rawDesc = "" +
 	"\x05begun\x18\x04 \x01(\x04R\x05begun\x12'\n" +
 	"\x03ack\x18\x05 \x01(\v2\x13.fila.v1.AckRequestH\x00R\x03ack\x12*\n" +
 	"\x04nack\x18\x06 \x01(\v2\x14.fila.v1.NackRequestH\x00R\x04nack\x125\n" +
-	"\x06extend\x18\a \x01(\v2\x1b.fila.v1.ExtendLeaseRequestH\x00R\x06extendB\b\n" +
-	"\x06update\"\x97\x02\n" +
+	"\x06extend\x18\a \x01(\v2\x1b.fila.v1.ExtendLeaseRequestH\x00R\x06extend\x12\"\n" +
+	"\rno_more_tasks\x18\b \x01(\bR\vnoMoreTasksB\b\n" +
+	"\x06update\"q\n" +
+	"\n" +
+	"EndedLease\x12\x17\n" +
+	"\atask_id\x18\x01 \x01(\tR\x06taskId\x12\x1f\n" +
+	"\vlease_token\x18\x02 \x01(\x04R\n" +
+	"leaseToken\x12)\n" +
+	"\x06reason\x18\x03 \x01(\x0e2\x11.fila.v1.LeaseEndR\x06reason\"\xc2\x02\n" +
 	"\x0fConsumeResponse\x12)\n" +
 	"\x05tasks\x18\x01 \x03(\v2\x13.fila.v1.LeasedTaskR\x05tasks\x12\x14\n" +
 	"\x05begun\x18\x02 \x01(\x04R\x05begun\x12(\n" +
 	"\x03ack\x18\x03 \x01(\v2\x14.fila.v1.AckResponseH\x00R\x03ack\x12+\n" +
 	"\x04nack\x18\x04 \x01(\v2\x15.fila.v1.NackResponseH\x00R\x04nack\x126\n" +
 	"\x06extend\x18\x05 \x01(\v2\x1c.fila.v1.ExtendLeaseResponseH\x00R\x06extend\x12*\n" +
-	"\x05error\x18\x06 \x01(\v2\x12.google.rpc.StatusH\x00R\x05errorB\b\n" +
+	"\x05error\x18\x06 \x01(\v2\x12.google.rpc.StatusH\x00R\x05error\x12)\n" +
+	"\x05ended\x18\a \x03(\v2\x13.fila.v1.EndedLeaseR\x05endedB\b\n" +
 	"\x06update*\xdf\x01\n" +
 	"\x0eFirstTaskState\x12 \n" +
 	"\x1cFIRST_TASK_STATE_UNSPECIFIED\x10\x00\x12\x1a\n" +
@@ -3609,7 +3793,12 @@ const file_fila_v1_queue_proto_rawDesc = "" +
 	"\x14TASK_END_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rTASK_END_DONE\x10\x01\x12\x11\n" +
 	"\rTASK_END_DEAD\x10\x02\x12\x16\n" +
-	"\x12TASK_END_CANCELLED\x10\x032\xc6\x06\n" +
+	"\x12TASK_END_CANCELLED\x10\x03*k\n" +
+	"\bLeaseEnd\x12\x19\n" +
+	"\x15LEASE_END_UNSPECIFIED\x10\x00\x12\x17\n" +
+	"\x13LEASE_END_CANCELLED\x10\x01\x12\x17\n" +
+	"\x13LEASE_END_TIMED_OUT\x10\x02\x12\x12\n" +
+	"\x0eLEASE_END_LOST\x10\x032\xc6\x06\n" +
 	"\fQueueService\x12<\n" +
 	"\aEnqueue\x12\x17.fila.v1.EnqueueRequest\x1a\x18.fila.v1.EnqueueResponse\x12K\n" +
 	"\fEnqueueBatch\x12\x1c.fila.v1.EnqueueBatchRequest\x1a\x1d.fila.v1.EnqueueBatchResponse\x12R\n" +
@@ -3636,149 +3825,154 @@ func file_fila_v1_queue_proto_rawDescGZIP() []byte {
 	return file_fila_v1_queue_proto_rawDescData
 }
 
-var file_fila_v1_queue_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fila_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_fila_v1_queue_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
+var file_fila_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_fila_v1_queue_proto_goTypes = []any{
 	(FirstTaskState)(0),                // 0: fila.v1.FirstTaskState
 	(AckStatus)(0),                     // 1: fila.v1.AckStatus
 	(TaskEnd)(0),                       // 2: fila.v1.TaskEnd
-	(*NewTask)(nil),                    // 3: fila.v1.NewTask
-	(*TaskWarning)(nil),                // 4: fila.v1.TaskWarning
-	(*Receipt)(nil),                    // 5: fila.v1.Receipt
-	(*EnqueueRequest)(nil),             // 6: fila.v1.EnqueueRequest
-	(*EnqueueResponse)(nil),            // 7: fila.v1.EnqueueResponse
-	(*EnqueueBatchRequest)(nil),        // 8: fila.v1.EnqueueBatchRequest
-	(*EnqueueResult)(nil),              // 9: fila.v1.EnqueueResult
-	(*EnqueueBatchResponse)(nil),       // 10: fila.v1.EnqueueBatchResponse
-	(*EnqueueStreamRequest)(nil),       // 11: fila.v1.EnqueueStreamRequest
-	(*EnqueueStreamResult)(nil),        // 12: fila.v1.EnqueueStreamResult
-	(*EnqueueStreamResponse)(nil),      // 13: fila.v1.EnqueueStreamResponse
-	(*WorkerInfo)(nil),                 // 14: fila.v1.WorkerInfo
-	(*DequeueRequest)(nil),             // 15: fila.v1.DequeueRequest
-	(*LeasedTask)(nil),                 // 16: fila.v1.LeasedTask
-	(*DequeueResponse)(nil),            // 17: fila.v1.DequeueResponse
-	(*Progress)(nil),                   // 18: fila.v1.Progress
-	(*LeaseRef)(nil),                   // 19: fila.v1.LeaseRef
-	(*AckRequest)(nil),                 // 20: fila.v1.AckRequest
-	(*AckResult)(nil),                  // 21: fila.v1.AckResult
-	(*AckResponse)(nil),                // 22: fila.v1.AckResponse
-	(*CompleteAndEnqueueRequest)(nil),  // 23: fila.v1.CompleteAndEnqueueRequest
-	(*CompleteAndEnqueueResponse)(nil), // 24: fila.v1.CompleteAndEnqueueResponse
-	(*WaitTaskRequest)(nil),            // 25: fila.v1.WaitTaskRequest
-	(*WaitTaskResponse)(nil),           // 26: fila.v1.WaitTaskResponse
-	(*NackRequest)(nil),                // 27: fila.v1.NackRequest
-	(*NackResult)(nil),                 // 28: fila.v1.NackResult
-	(*NackResponse)(nil),               // 29: fila.v1.NackResponse
-	(*ExtendLeaseRequest)(nil),         // 30: fila.v1.ExtendLeaseRequest
-	(*ExtendLeaseResult)(nil),          // 31: fila.v1.ExtendLeaseResult
-	(*ExtendLeaseResponse)(nil),        // 32: fila.v1.ExtendLeaseResponse
-	(*RevokeRequest)(nil),              // 33: fila.v1.RevokeRequest
-	(*RevokeResponse)(nil),             // 34: fila.v1.RevokeResponse
-	(*RevocableTask)(nil),              // 35: fila.v1.RevocableTask
-	(*CheckRevokedRequest)(nil),        // 36: fila.v1.CheckRevokedRequest
-	(*CheckRevokedResponse)(nil),       // 37: fila.v1.CheckRevokedResponse
-	(*ConsumeStart)(nil),               // 38: fila.v1.ConsumeStart
-	(*ConsumeRequest)(nil),             // 39: fila.v1.ConsumeRequest
-	(*ConsumeResponse)(nil),            // 40: fila.v1.ConsumeResponse
-	nil,                                // 41: fila.v1.NewTask.HeadersEntry
-	nil,                                // 42: fila.v1.LeasedTask.HeadersEntry
-	nil,                                // 43: fila.v1.CheckRevokedResponse.RevokeTimesEntry
-	(*durationpb.Duration)(nil),        // 44: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),      // 45: google.protobuf.Timestamp
-	(*status.Status)(nil),              // 46: google.rpc.Status
+	(LeaseEnd)(0),                      // 3: fila.v1.LeaseEnd
+	(*NewTask)(nil),                    // 4: fila.v1.NewTask
+	(*TaskWarning)(nil),                // 5: fila.v1.TaskWarning
+	(*Receipt)(nil),                    // 6: fila.v1.Receipt
+	(*EnqueueRequest)(nil),             // 7: fila.v1.EnqueueRequest
+	(*EnqueueResponse)(nil),            // 8: fila.v1.EnqueueResponse
+	(*EnqueueBatchRequest)(nil),        // 9: fila.v1.EnqueueBatchRequest
+	(*EnqueueResult)(nil),              // 10: fila.v1.EnqueueResult
+	(*EnqueueBatchResponse)(nil),       // 11: fila.v1.EnqueueBatchResponse
+	(*EnqueueStreamRequest)(nil),       // 12: fila.v1.EnqueueStreamRequest
+	(*EnqueueStreamResult)(nil),        // 13: fila.v1.EnqueueStreamResult
+	(*EnqueueStreamResponse)(nil),      // 14: fila.v1.EnqueueStreamResponse
+	(*WorkerInfo)(nil),                 // 15: fila.v1.WorkerInfo
+	(*DequeueRequest)(nil),             // 16: fila.v1.DequeueRequest
+	(*LeasedTask)(nil),                 // 17: fila.v1.LeasedTask
+	(*DequeueResponse)(nil),            // 18: fila.v1.DequeueResponse
+	(*Progress)(nil),                   // 19: fila.v1.Progress
+	(*LeaseRef)(nil),                   // 20: fila.v1.LeaseRef
+	(*AckRequest)(nil),                 // 21: fila.v1.AckRequest
+	(*AckResult)(nil),                  // 22: fila.v1.AckResult
+	(*AckResponse)(nil),                // 23: fila.v1.AckResponse
+	(*CompleteAndEnqueueRequest)(nil),  // 24: fila.v1.CompleteAndEnqueueRequest
+	(*CompleteAndEnqueueResponse)(nil), // 25: fila.v1.CompleteAndEnqueueResponse
+	(*WaitTaskRequest)(nil),            // 26: fila.v1.WaitTaskRequest
+	(*WaitTaskResponse)(nil),           // 27: fila.v1.WaitTaskResponse
+	(*NackRequest)(nil),                // 28: fila.v1.NackRequest
+	(*NackResult)(nil),                 // 29: fila.v1.NackResult
+	(*NackResponse)(nil),               // 30: fila.v1.NackResponse
+	(*ExtendLeaseRequest)(nil),         // 31: fila.v1.ExtendLeaseRequest
+	(*ExtendLeaseResult)(nil),          // 32: fila.v1.ExtendLeaseResult
+	(*ExtendLeaseResponse)(nil),        // 33: fila.v1.ExtendLeaseResponse
+	(*RevokeRequest)(nil),              // 34: fila.v1.RevokeRequest
+	(*RevokeResponse)(nil),             // 35: fila.v1.RevokeResponse
+	(*RevocableTask)(nil),              // 36: fila.v1.RevocableTask
+	(*CheckRevokedRequest)(nil),        // 37: fila.v1.CheckRevokedRequest
+	(*CheckRevokedResponse)(nil),       // 38: fila.v1.CheckRevokedResponse
+	(*ConsumeStart)(nil),               // 39: fila.v1.ConsumeStart
+	(*ConsumeRequest)(nil),             // 40: fila.v1.ConsumeRequest
+	(*EndedLease)(nil),                 // 41: fila.v1.EndedLease
+	(*ConsumeResponse)(nil),            // 42: fila.v1.ConsumeResponse
+	nil,                                // 43: fila.v1.NewTask.HeadersEntry
+	nil,                                // 44: fila.v1.LeasedTask.HeadersEntry
+	nil,                                // 45: fila.v1.CheckRevokedResponse.RevokeTimesEntry
+	(*durationpb.Duration)(nil),        // 46: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),      // 47: google.protobuf.Timestamp
+	(*status.Status)(nil),              // 48: google.rpc.Status
 }
 var file_fila_v1_queue_proto_depIdxs = []int32{
-	41, // 0: fila.v1.NewTask.headers:type_name -> fila.v1.NewTask.HeadersEntry
-	44, // 1: fila.v1.NewTask.delay:type_name -> google.protobuf.Duration
-	45, // 2: fila.v1.NewTask.deliver_at:type_name -> google.protobuf.Timestamp
-	44, // 3: fila.v1.NewTask.ttl:type_name -> google.protobuf.Duration
-	44, // 4: fila.v1.NewTask.time_limit:type_name -> google.protobuf.Duration
-	44, // 5: fila.v1.NewTask.max_delay:type_name -> google.protobuf.Duration
+	43, // 0: fila.v1.NewTask.headers:type_name -> fila.v1.NewTask.HeadersEntry
+	46, // 1: fila.v1.NewTask.delay:type_name -> google.protobuf.Duration
+	47, // 2: fila.v1.NewTask.deliver_at:type_name -> google.protobuf.Timestamp
+	46, // 3: fila.v1.NewTask.ttl:type_name -> google.protobuf.Duration
+	46, // 4: fila.v1.NewTask.time_limit:type_name -> google.protobuf.Duration
+	46, // 5: fila.v1.NewTask.max_delay:type_name -> google.protobuf.Duration
 	0,  // 6: fila.v1.Receipt.first_state:type_name -> fila.v1.FirstTaskState
-	4,  // 7: fila.v1.Receipt.warning:type_name -> fila.v1.TaskWarning
-	3,  // 8: fila.v1.EnqueueRequest.task:type_name -> fila.v1.NewTask
-	5,  // 9: fila.v1.EnqueueResponse.receipt:type_name -> fila.v1.Receipt
-	3,  // 10: fila.v1.EnqueueBatchRequest.tasks:type_name -> fila.v1.NewTask
-	5,  // 11: fila.v1.EnqueueResult.receipt:type_name -> fila.v1.Receipt
-	46, // 12: fila.v1.EnqueueResult.error:type_name -> google.rpc.Status
-	9,  // 13: fila.v1.EnqueueBatchResponse.results:type_name -> fila.v1.EnqueueResult
-	3,  // 14: fila.v1.EnqueueStreamRequest.tasks:type_name -> fila.v1.NewTask
-	9,  // 15: fila.v1.EnqueueStreamResult.result:type_name -> fila.v1.EnqueueResult
-	12, // 16: fila.v1.EnqueueStreamResponse.results:type_name -> fila.v1.EnqueueStreamResult
-	12, // 17: fila.v1.EnqueueStreamResponse.warned:type_name -> fila.v1.EnqueueStreamResult
-	44, // 18: fila.v1.DequeueRequest.wait:type_name -> google.protobuf.Duration
-	44, // 19: fila.v1.DequeueRequest.lease_duration:type_name -> google.protobuf.Duration
-	14, // 20: fila.v1.DequeueRequest.worker_info:type_name -> fila.v1.WorkerInfo
-	42, // 21: fila.v1.LeasedTask.headers:type_name -> fila.v1.LeasedTask.HeadersEntry
-	45, // 22: fila.v1.LeasedTask.lease_deadline:type_name -> google.protobuf.Timestamp
-	45, // 23: fila.v1.LeasedTask.enqueue_time:type_name -> google.protobuf.Timestamp
-	44, // 24: fila.v1.LeasedTask.time_limit:type_name -> google.protobuf.Duration
-	44, // 25: fila.v1.LeasedTask.lease_duration:type_name -> google.protobuf.Duration
-	16, // 26: fila.v1.DequeueResponse.tasks:type_name -> fila.v1.LeasedTask
-	18, // 27: fila.v1.LeaseRef.progress:type_name -> fila.v1.Progress
-	19, // 28: fila.v1.AckRequest.leases:type_name -> fila.v1.LeaseRef
+	5,  // 7: fila.v1.Receipt.warning:type_name -> fila.v1.TaskWarning
+	4,  // 8: fila.v1.EnqueueRequest.task:type_name -> fila.v1.NewTask
+	6,  // 9: fila.v1.EnqueueResponse.receipt:type_name -> fila.v1.Receipt
+	4,  // 10: fila.v1.EnqueueBatchRequest.tasks:type_name -> fila.v1.NewTask
+	6,  // 11: fila.v1.EnqueueResult.receipt:type_name -> fila.v1.Receipt
+	48, // 12: fila.v1.EnqueueResult.error:type_name -> google.rpc.Status
+	10, // 13: fila.v1.EnqueueBatchResponse.results:type_name -> fila.v1.EnqueueResult
+	4,  // 14: fila.v1.EnqueueStreamRequest.tasks:type_name -> fila.v1.NewTask
+	10, // 15: fila.v1.EnqueueStreamResult.result:type_name -> fila.v1.EnqueueResult
+	13, // 16: fila.v1.EnqueueStreamResponse.results:type_name -> fila.v1.EnqueueStreamResult
+	13, // 17: fila.v1.EnqueueStreamResponse.warned:type_name -> fila.v1.EnqueueStreamResult
+	46, // 18: fila.v1.DequeueRequest.wait:type_name -> google.protobuf.Duration
+	46, // 19: fila.v1.DequeueRequest.lease_duration:type_name -> google.protobuf.Duration
+	15, // 20: fila.v1.DequeueRequest.worker_info:type_name -> fila.v1.WorkerInfo
+	44, // 21: fila.v1.LeasedTask.headers:type_name -> fila.v1.LeasedTask.HeadersEntry
+	47, // 22: fila.v1.LeasedTask.lease_deadline:type_name -> google.protobuf.Timestamp
+	47, // 23: fila.v1.LeasedTask.enqueue_time:type_name -> google.protobuf.Timestamp
+	46, // 24: fila.v1.LeasedTask.time_limit:type_name -> google.protobuf.Duration
+	46, // 25: fila.v1.LeasedTask.lease_duration:type_name -> google.protobuf.Duration
+	17, // 26: fila.v1.DequeueResponse.tasks:type_name -> fila.v1.LeasedTask
+	19, // 27: fila.v1.LeaseRef.progress:type_name -> fila.v1.Progress
+	20, // 28: fila.v1.AckRequest.leases:type_name -> fila.v1.LeaseRef
 	1,  // 29: fila.v1.AckResult.status:type_name -> fila.v1.AckStatus
-	21, // 30: fila.v1.AckResponse.results:type_name -> fila.v1.AckResult
-	19, // 31: fila.v1.CompleteAndEnqueueRequest.lease:type_name -> fila.v1.LeaseRef
-	6,  // 32: fila.v1.CompleteAndEnqueueRequest.follow_ups:type_name -> fila.v1.EnqueueRequest
+	22, // 30: fila.v1.AckResponse.results:type_name -> fila.v1.AckResult
+	20, // 31: fila.v1.CompleteAndEnqueueRequest.lease:type_name -> fila.v1.LeaseRef
+	7,  // 32: fila.v1.CompleteAndEnqueueRequest.follow_ups:type_name -> fila.v1.EnqueueRequest
 	1,  // 33: fila.v1.CompleteAndEnqueueResponse.status:type_name -> fila.v1.AckStatus
-	5,  // 34: fila.v1.CompleteAndEnqueueResponse.receipts:type_name -> fila.v1.Receipt
-	44, // 35: fila.v1.WaitTaskRequest.wait:type_name -> google.protobuf.Duration
+	6,  // 34: fila.v1.CompleteAndEnqueueResponse.receipts:type_name -> fila.v1.Receipt
+	46, // 35: fila.v1.WaitTaskRequest.wait:type_name -> google.protobuf.Duration
 	2,  // 36: fila.v1.WaitTaskResponse.end:type_name -> fila.v1.TaskEnd
-	44, // 37: fila.v1.WaitTaskResponse.age:type_name -> google.protobuf.Duration
-	19, // 38: fila.v1.NackRequest.leases:type_name -> fila.v1.LeaseRef
-	44, // 39: fila.v1.NackRequest.delay:type_name -> google.protobuf.Duration
+	46, // 37: fila.v1.WaitTaskResponse.age:type_name -> google.protobuf.Duration
+	20, // 38: fila.v1.NackRequest.leases:type_name -> fila.v1.LeaseRef
+	46, // 39: fila.v1.NackRequest.delay:type_name -> google.protobuf.Duration
 	1,  // 40: fila.v1.NackResult.status:type_name -> fila.v1.AckStatus
-	28, // 41: fila.v1.NackResponse.results:type_name -> fila.v1.NackResult
-	19, // 42: fila.v1.ExtendLeaseRequest.leases:type_name -> fila.v1.LeaseRef
-	44, // 43: fila.v1.ExtendLeaseRequest.lease_duration:type_name -> google.protobuf.Duration
-	14, // 44: fila.v1.ExtendLeaseRequest.worker_info:type_name -> fila.v1.WorkerInfo
+	29, // 41: fila.v1.NackResponse.results:type_name -> fila.v1.NackResult
+	20, // 42: fila.v1.ExtendLeaseRequest.leases:type_name -> fila.v1.LeaseRef
+	46, // 43: fila.v1.ExtendLeaseRequest.lease_duration:type_name -> google.protobuf.Duration
+	15, // 44: fila.v1.ExtendLeaseRequest.worker_info:type_name -> fila.v1.WorkerInfo
 	1,  // 45: fila.v1.ExtendLeaseResult.status:type_name -> fila.v1.AckStatus
-	45, // 46: fila.v1.ExtendLeaseResult.lease_deadline:type_name -> google.protobuf.Timestamp
-	31, // 47: fila.v1.ExtendLeaseResponse.results:type_name -> fila.v1.ExtendLeaseResult
-	35, // 48: fila.v1.CheckRevokedRequest.tasks:type_name -> fila.v1.RevocableTask
-	43, // 49: fila.v1.CheckRevokedResponse.revoke_times:type_name -> fila.v1.CheckRevokedResponse.RevokeTimesEntry
-	44, // 50: fila.v1.ConsumeStart.lease_duration:type_name -> google.protobuf.Duration
-	14, // 51: fila.v1.ConsumeStart.worker_info:type_name -> fila.v1.WorkerInfo
-	38, // 52: fila.v1.ConsumeRequest.start:type_name -> fila.v1.ConsumeStart
-	20, // 53: fila.v1.ConsumeRequest.ack:type_name -> fila.v1.AckRequest
-	27, // 54: fila.v1.ConsumeRequest.nack:type_name -> fila.v1.NackRequest
-	30, // 55: fila.v1.ConsumeRequest.extend:type_name -> fila.v1.ExtendLeaseRequest
-	16, // 56: fila.v1.ConsumeResponse.tasks:type_name -> fila.v1.LeasedTask
-	22, // 57: fila.v1.ConsumeResponse.ack:type_name -> fila.v1.AckResponse
-	29, // 58: fila.v1.ConsumeResponse.nack:type_name -> fila.v1.NackResponse
-	32, // 59: fila.v1.ConsumeResponse.extend:type_name -> fila.v1.ExtendLeaseResponse
-	46, // 60: fila.v1.ConsumeResponse.error:type_name -> google.rpc.Status
-	45, // 61: fila.v1.CheckRevokedResponse.RevokeTimesEntry.value:type_name -> google.protobuf.Timestamp
-	6,  // 62: fila.v1.QueueService.Enqueue:input_type -> fila.v1.EnqueueRequest
-	8,  // 63: fila.v1.QueueService.EnqueueBatch:input_type -> fila.v1.EnqueueBatchRequest
-	11, // 64: fila.v1.QueueService.EnqueueStream:input_type -> fila.v1.EnqueueStreamRequest
-	15, // 65: fila.v1.QueueService.Dequeue:input_type -> fila.v1.DequeueRequest
-	39, // 66: fila.v1.QueueService.Consume:input_type -> fila.v1.ConsumeRequest
-	20, // 67: fila.v1.QueueService.Ack:input_type -> fila.v1.AckRequest
-	23, // 68: fila.v1.QueueService.CompleteAndEnqueue:input_type -> fila.v1.CompleteAndEnqueueRequest
-	25, // 69: fila.v1.QueueService.WaitTask:input_type -> fila.v1.WaitTaskRequest
-	27, // 70: fila.v1.QueueService.Nack:input_type -> fila.v1.NackRequest
-	30, // 71: fila.v1.QueueService.ExtendLease:input_type -> fila.v1.ExtendLeaseRequest
-	33, // 72: fila.v1.QueueService.Revoke:input_type -> fila.v1.RevokeRequest
-	36, // 73: fila.v1.QueueService.CheckRevoked:input_type -> fila.v1.CheckRevokedRequest
-	7,  // 74: fila.v1.QueueService.Enqueue:output_type -> fila.v1.EnqueueResponse
-	10, // 75: fila.v1.QueueService.EnqueueBatch:output_type -> fila.v1.EnqueueBatchResponse
-	13, // 76: fila.v1.QueueService.EnqueueStream:output_type -> fila.v1.EnqueueStreamResponse
-	17, // 77: fila.v1.QueueService.Dequeue:output_type -> fila.v1.DequeueResponse
-	40, // 78: fila.v1.QueueService.Consume:output_type -> fila.v1.ConsumeResponse
-	22, // 79: fila.v1.QueueService.Ack:output_type -> fila.v1.AckResponse
-	24, // 80: fila.v1.QueueService.CompleteAndEnqueue:output_type -> fila.v1.CompleteAndEnqueueResponse
-	26, // 81: fila.v1.QueueService.WaitTask:output_type -> fila.v1.WaitTaskResponse
-	29, // 82: fila.v1.QueueService.Nack:output_type -> fila.v1.NackResponse
-	32, // 83: fila.v1.QueueService.ExtendLease:output_type -> fila.v1.ExtendLeaseResponse
-	34, // 84: fila.v1.QueueService.Revoke:output_type -> fila.v1.RevokeResponse
-	37, // 85: fila.v1.QueueService.CheckRevoked:output_type -> fila.v1.CheckRevokedResponse
-	74, // [74:86] is the sub-list for method output_type
-	62, // [62:74] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	47, // 46: fila.v1.ExtendLeaseResult.lease_deadline:type_name -> google.protobuf.Timestamp
+	32, // 47: fila.v1.ExtendLeaseResponse.results:type_name -> fila.v1.ExtendLeaseResult
+	36, // 48: fila.v1.CheckRevokedRequest.tasks:type_name -> fila.v1.RevocableTask
+	45, // 49: fila.v1.CheckRevokedResponse.revoke_times:type_name -> fila.v1.CheckRevokedResponse.RevokeTimesEntry
+	46, // 50: fila.v1.ConsumeStart.lease_duration:type_name -> google.protobuf.Duration
+	15, // 51: fila.v1.ConsumeStart.worker_info:type_name -> fila.v1.WorkerInfo
+	20, // 52: fila.v1.ConsumeStart.held:type_name -> fila.v1.LeaseRef
+	39, // 53: fila.v1.ConsumeRequest.start:type_name -> fila.v1.ConsumeStart
+	21, // 54: fila.v1.ConsumeRequest.ack:type_name -> fila.v1.AckRequest
+	28, // 55: fila.v1.ConsumeRequest.nack:type_name -> fila.v1.NackRequest
+	31, // 56: fila.v1.ConsumeRequest.extend:type_name -> fila.v1.ExtendLeaseRequest
+	3,  // 57: fila.v1.EndedLease.reason:type_name -> fila.v1.LeaseEnd
+	17, // 58: fila.v1.ConsumeResponse.tasks:type_name -> fila.v1.LeasedTask
+	23, // 59: fila.v1.ConsumeResponse.ack:type_name -> fila.v1.AckResponse
+	30, // 60: fila.v1.ConsumeResponse.nack:type_name -> fila.v1.NackResponse
+	33, // 61: fila.v1.ConsumeResponse.extend:type_name -> fila.v1.ExtendLeaseResponse
+	48, // 62: fila.v1.ConsumeResponse.error:type_name -> google.rpc.Status
+	41, // 63: fila.v1.ConsumeResponse.ended:type_name -> fila.v1.EndedLease
+	47, // 64: fila.v1.CheckRevokedResponse.RevokeTimesEntry.value:type_name -> google.protobuf.Timestamp
+	7,  // 65: fila.v1.QueueService.Enqueue:input_type -> fila.v1.EnqueueRequest
+	9,  // 66: fila.v1.QueueService.EnqueueBatch:input_type -> fila.v1.EnqueueBatchRequest
+	12, // 67: fila.v1.QueueService.EnqueueStream:input_type -> fila.v1.EnqueueStreamRequest
+	16, // 68: fila.v1.QueueService.Dequeue:input_type -> fila.v1.DequeueRequest
+	40, // 69: fila.v1.QueueService.Consume:input_type -> fila.v1.ConsumeRequest
+	21, // 70: fila.v1.QueueService.Ack:input_type -> fila.v1.AckRequest
+	24, // 71: fila.v1.QueueService.CompleteAndEnqueue:input_type -> fila.v1.CompleteAndEnqueueRequest
+	26, // 72: fila.v1.QueueService.WaitTask:input_type -> fila.v1.WaitTaskRequest
+	28, // 73: fila.v1.QueueService.Nack:input_type -> fila.v1.NackRequest
+	31, // 74: fila.v1.QueueService.ExtendLease:input_type -> fila.v1.ExtendLeaseRequest
+	34, // 75: fila.v1.QueueService.Revoke:input_type -> fila.v1.RevokeRequest
+	37, // 76: fila.v1.QueueService.CheckRevoked:input_type -> fila.v1.CheckRevokedRequest
+	8,  // 77: fila.v1.QueueService.Enqueue:output_type -> fila.v1.EnqueueResponse
+	11, // 78: fila.v1.QueueService.EnqueueBatch:output_type -> fila.v1.EnqueueBatchResponse
+	14, // 79: fila.v1.QueueService.EnqueueStream:output_type -> fila.v1.EnqueueStreamResponse
+	18, // 80: fila.v1.QueueService.Dequeue:output_type -> fila.v1.DequeueResponse
+	42, // 81: fila.v1.QueueService.Consume:output_type -> fila.v1.ConsumeResponse
+	23, // 82: fila.v1.QueueService.Ack:output_type -> fila.v1.AckResponse
+	25, // 83: fila.v1.QueueService.CompleteAndEnqueue:output_type -> fila.v1.CompleteAndEnqueueResponse
+	27, // 84: fila.v1.QueueService.WaitTask:output_type -> fila.v1.WaitTaskResponse
+	30, // 85: fila.v1.QueueService.Nack:output_type -> fila.v1.NackResponse
+	33, // 86: fila.v1.QueueService.ExtendLease:output_type -> fila.v1.ExtendLeaseResponse
+	35, // 87: fila.v1.QueueService.Revoke:output_type -> fila.v1.RevokeResponse
+	38, // 88: fila.v1.QueueService.CheckRevoked:output_type -> fila.v1.CheckRevokedResponse
+	77, // [77:89] is the sub-list for method output_type
+	65, // [65:77] is the sub-list for method input_type
+	65, // [65:65] is the sub-list for extension type_name
+	65, // [65:65] is the sub-list for extension extendee
+	0,  // [0:65] is the sub-list for field type_name
 }
 
 func init() { file_fila_v1_queue_proto_init() }
@@ -3802,7 +3996,7 @@ func file_fila_v1_queue_proto_init() {
 		(*ConsumeRequest_Nack)(nil),
 		(*ConsumeRequest_Extend)(nil),
 	}
-	file_fila_v1_queue_proto_msgTypes[37].OneofWrappers = []any{
+	file_fila_v1_queue_proto_msgTypes[38].OneofWrappers = []any{
 		(*ConsumeResponse_Ack)(nil),
 		(*ConsumeResponse_Nack)(nil),
 		(*ConsumeResponse_Extend)(nil),
@@ -3813,8 +4007,8 @@ func file_fila_v1_queue_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fila_v1_queue_proto_rawDesc), len(file_fila_v1_queue_proto_rawDesc)),
-			NumEnums:      3,
-			NumMessages:   41,
+			NumEnums:      4,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -80,18 +80,23 @@ type QueueServiceClient interface {
 	// return them, repeat the call with the same request_id and without `wait`, and call Nack with not_begun for the
 	// tasks in the response. Fila's own client does this. Otherwise they are delivered again when their leases expire.
 	Dequeue(ctx context.Context, in *DequeueRequest, opts ...grpc.CallOption) (*DequeueResponse, error)
-	// Leases tasks as they become ready, and takes their acks, nacks and extensions on the same stream. The node sends
-	// tasks for as long as the caller has granted credit, and waits while there are none. It leases the next tasks only
-	// after the connection has taken the previous response, so a slow reader holds up nobody else.
+	// Leases tasks as they become ready, and can take their acks, nacks and extensions on the same stream. It leases the
+	// next tasks only after the connection has taken the previous response, so a slow reader holds up nobody else.
 	//
-	// If you close your side, the node uses up the credit, answers the last updates, and ends the stream. When the stream
-	// ends in any way, tasks that were not sent return to the queue at once, and the attempts don't count. Tasks that
-	// were sent stay leased: ack or nack them with another call, or use return_unbegun. If the node itself dies, all
-	// tasks of its streams wait until their leases end.
+	// With ConsumeStart.concurrency, the node keeps that many tasks with you, and renews their leases for as long as the
+	// stream is open and your connection answers pings. Ack or nack each task, on the stream or with a call to any node,
+	// and you get the next. Closing your side changes nothing; to stop, send no_more_tasks.
+	//
+	// Without it, the node sends as many tasks as you have granted `credit` for, and you extend their leases yourself. If
+	// you close your side, the node uses up the credit, answers the last updates, and ends the stream.
+	//
+	// When a stream ends in any way, tasks that were not sent return to the queue at once, and the attempts don't count.
+	// Tasks that were sent stay leased until their leases end: ack or nack them with another call, name them in the
+	// `held` of a new stream, or use return_unbegun. If the node itself dies, the tasks that it had not sent wait too.
 	//
 	// If the node can't go on, the status says why; open a new stream. An invalid update gets an `error` as its answer,
-	// and a lease with an invalid task_id gets ACK_STATUS_NOT_FOUND. Only an invalid `start`, `credit` or `begun` ends the
-	// stream with INVALID_ARGUMENT.
+	// and a lease with an invalid task_id gets ACK_STATUS_NOT_FOUND. Any other invalid field ends the stream with
+	// INVALID_ARGUMENT.
 	Consume(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConsumeRequest, ConsumeResponse], error)
 	// Finishes tasks that are done. Returns one status per lease, in order. An ack also counts after its lease has expired
 	// or was nacked, even for a dead letter, until the task is leased again, redriven or cancelled. It does not count
@@ -288,18 +293,23 @@ type QueueServiceServer interface {
 	// return them, repeat the call with the same request_id and without `wait`, and call Nack with not_begun for the
 	// tasks in the response. Fila's own client does this. Otherwise they are delivered again when their leases expire.
 	Dequeue(context.Context, *DequeueRequest) (*DequeueResponse, error)
-	// Leases tasks as they become ready, and takes their acks, nacks and extensions on the same stream. The node sends
-	// tasks for as long as the caller has granted credit, and waits while there are none. It leases the next tasks only
-	// after the connection has taken the previous response, so a slow reader holds up nobody else.
+	// Leases tasks as they become ready, and can take their acks, nacks and extensions on the same stream. It leases the
+	// next tasks only after the connection has taken the previous response, so a slow reader holds up nobody else.
 	//
-	// If you close your side, the node uses up the credit, answers the last updates, and ends the stream. When the stream
-	// ends in any way, tasks that were not sent return to the queue at once, and the attempts don't count. Tasks that
-	// were sent stay leased: ack or nack them with another call, or use return_unbegun. If the node itself dies, all
-	// tasks of its streams wait until their leases end.
+	// With ConsumeStart.concurrency, the node keeps that many tasks with you, and renews their leases for as long as the
+	// stream is open and your connection answers pings. Ack or nack each task, on the stream or with a call to any node,
+	// and you get the next. Closing your side changes nothing; to stop, send no_more_tasks.
+	//
+	// Without it, the node sends as many tasks as you have granted `credit` for, and you extend their leases yourself. If
+	// you close your side, the node uses up the credit, answers the last updates, and ends the stream.
+	//
+	// When a stream ends in any way, tasks that were not sent return to the queue at once, and the attempts don't count.
+	// Tasks that were sent stay leased until their leases end: ack or nack them with another call, name them in the
+	// `held` of a new stream, or use return_unbegun. If the node itself dies, the tasks that it had not sent wait too.
 	//
 	// If the node can't go on, the status says why; open a new stream. An invalid update gets an `error` as its answer,
-	// and a lease with an invalid task_id gets ACK_STATUS_NOT_FOUND. Only an invalid `start`, `credit` or `begun` ends the
-	// stream with INVALID_ARGUMENT.
+	// and a lease with an invalid task_id gets ACK_STATUS_NOT_FOUND. Any other invalid field ends the stream with
+	// INVALID_ARGUMENT.
 	Consume(grpc.BidiStreamingServer[ConsumeRequest, ConsumeResponse]) error
 	// Finishes tasks that are done. Returns one status per lease, in order. An ack also counts after its lease has expired
 	// or was nacked, even for a dead letter, until the task is leased again, redriven or cancelled. It does not count

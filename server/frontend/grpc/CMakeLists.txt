@@ -10,5 +10,5 @@ fila_layer(NAME fila_api
     queue/broadcast_service.cc queue/complete_call.cc queue/consume_call.cc queue/dequeue_call.cc
     queue/enqueue_bundle.cc queue/enqueue_stream_call.cc queue/queue_service.cc queue/refused_completions.cc
     queue/schedule_service.cc queue/set_member_calls.cc queue/set_service.cc queue/wait_call.cc queue/worker_calls.cc
-    queue/worker_service.cc
+    queue/worker_service.cc queue/worker_slots.cc
   LINK fila_connections fila_requests absl::cleanup absl::synchronization)

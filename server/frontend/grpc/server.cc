@@ -1,6 +1,7 @@
 #include "server/frontend/grpc/server.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "server/frontend/grpc/core/entry.h"
 #include "server/frontend/grpc/health_service.h"
 #include "server/frontend/grpc/reflection_service.h"
+#include "server/frontend/shared/leases/lease_keeper.h"
 #include "server/frontend/shared/workers/worker_census.h"
 
 namespace fila::api {
@@ -30,10 +32,9 @@ constexpr int kMetadataBytesMax = 16 << 10;
 constexpr size_t kCallBytesMax = size_t{512} << 20;
 // Closes connections that have had no call for this long. Clients reconnect at their next call.
 constexpr int kIdleMaxMs = 300'000;
-// After this much silence, gRPC pings the client, and closes the connection if no answer comes. Then tasks that were
-// leased for its waiting calls go back to their queues.
-constexpr int kKeepaliveTimeMs = 30'000;
-constexpr int kKeepaliveTimeoutMs = 10'000;
+// gRPC pings a silent client, and closes the connection after this much silence in all. Then tasks that were leased for
+// its waiting calls go back to their queues.
+constexpr absl::Duration kConnectionSilenceMax = absl::Seconds(40);
 
 constexpr char kQueueService[] = "fila.v1.QueueService";
 constexpr char kAdminService[] = "fila.v1.AdminService";
@@ -70,7 +71,9 @@ class GrpcApiServer final : public ApiServer {
              .relay = options.relay,
              .workers = options.workers,
              .census = options.census,
-             .hang_up = [this](const std::string& peer) { HangUp(peer); }},
+             .hang_up = [this](const std::string& peer) { HangUp(peer); },
+             .silence_of = [this](const std::string& peer) { return SilenceOf(peer); },
+             .leases = LeaseKeeper::Start(backend, options.settings.request_timeout)},
         queue_(&env_, kQueueService),
         admin_(&env_, kAdminService),
         schedules_(&env_, kScheduleService),
@@ -151,6 +154,7 @@ class GrpcApiServer final : public ApiServer {
       server_.reset();
       peer_server_.reset();
     }
+    env_.leases->Stop();
     env_.reads.Stop();
     env_.looks.Stop();
     env_.replier.Stop();
@@ -162,6 +166,11 @@ class GrpcApiServer final : public ApiServer {
 
   void HangUp(const std::string& peer) {
     if (const std::optional<connections::Endpoint> from = connections::Endpoint::Parse(peer)) acceptor_->HangUp(*from);
+  }
+
+  absl::Duration SilenceOf(const std::string& peer) {
+    const std::optional<connections::Endpoint> from = connections::Endpoint::Parse(peer);
+    return from.has_value() && accepting_ ? acceptor_->SilenceOf(*from) : absl::ZeroDuration();
   }
 
   void RegisterPublicServices(grpc::ServerBuilder* builder) {
@@ -194,8 +203,9 @@ class GrpcApiServer final : public ApiServer {
     for (grpc::Service* service : options.extra_services) builder->RegisterService(service);
     builder->AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, connections::kStreamsPerConnectionMax);
     builder->AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, kHandshakeTimeoutMs);
-    builder->AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
-    builder->AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
+    builder->AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, static_cast<int>(absl::ToInt64Milliseconds(kPingAfter)));
+    builder->AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS,
+                                static_cast<int>(absl::ToInt64Milliseconds(kConnectionSilenceMax - kPingAfter)));
     builder->AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
     // The acceptor often reads gRPC's counters. Without this, it would have to skip gRPC's trace of events each time.
     builder->AddChannelArgument(GRPC_ARG_MAX_CHANNEL_TRACE_EVENT_MEMORY_PER_NODE, 0);
@@ -238,6 +248,7 @@ class GrpcApiServer final : public ApiServer {
                                       .streams = std::move(meter)});
     if (!acceptor.ok()) return acceptor.status();
     acceptor_ = *std::move(acceptor);
+    accepting_ = true;
     return absl::OkStatus();
   }
 
@@ -261,6 +272,7 @@ class GrpcApiServer final : public ApiServer {
   std::unique_ptr<grpc::Server> server_;
   std::unique_ptr<grpc::Server> peer_server_;
   std::unique_ptr<connections::Acceptor> acceptor_;
+  std::atomic<bool> accepting_ = false;  // a first call can come before acceptor_ is set
 };
 
 }  // namespace

@@ -1,4 +1,5 @@
 // Operators cancel tasks, or run delayed ones at once (docs/internals/task-rules.md, Operators).
+#include "server/queue/machine/state/task_events.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/lookup.h"
 
@@ -17,6 +18,7 @@ void TaskMachine::Cancel(const storage::v1::CancelCommand& command, storage::v1:
       continue;
     }
     if (!states.empty() && std::find(states.begin(), states.end(), StateOf(row)) == states.end()) continue;
+    NoteEndOfLease(row, LeaseNews::kCancelled, hints_);
     states_.Leave(queue, &row);
     ++hints_.counts.cancelled;
     states_.End(queue, seen.task_id(), &row, LeaseEnd::kCancelled);

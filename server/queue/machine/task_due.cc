@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "common/base/invariant.h"
+#include "server/queue/machine/state/task_events.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/lookup.h"
 
@@ -73,6 +74,7 @@ int TaskMachine::ExpireLeases(int rows_max, int64_t until_us) {
       next_us = std::min(next_us, row.due_us);
       continue;
     }
+    NoteEndOfLease(row, row.at_time_limit ? LeaseNews::kTimedOut : LeaseNews::kLost, hints_);
     EndAttempt(queue, name.task_id, &row,
                {.end = row.at_time_limit ? AttemptEnd::kTimedOut : AttemptEnd::kExpired,
                 .reason = ReasonOfSilence(row),

@@ -160,6 +160,7 @@ void TaskMachine::Answer(const CachedQueue& queue, std::string_view task_id, con
   storage::v1::LeasedTaskOutcome* task = outcome->add_tasks();
   task->set_task_id(task_id.data(), task_id.size());
   task->set_attempt(row.attempt);
+  task->set_attempts_since_redrive(row.attempt - row.attempts_forgiven);
   task->set_last_attempt(IsLastAttempt(queue, row, row.attempt));
   task->set_lease_duration_us(LeaseDuration(queue, command));
   task->set_snoozes(row.snoozes);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/common/tasks/set_states.h"
+#include "server/queue/machine/state/task_events.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/sets/set_rows.h"
 #include "server/queue/rules/warnings.h"
@@ -81,6 +82,7 @@ void TaskMachine::ChangeMembers(const storage::v1::ChangeSetCommand& command, st
       outcome->set_spared(outcome->spared() + 1);
       continue;
     } else {
+      NoteEndOfLease(row, LeaseNews::kCancelled, hints_);
       states_.Leave(queue, &row);
       ++hints_.counts.cancelled;
       states_.End(queue, task_id, &row, LeaseEnd::kCancelled);

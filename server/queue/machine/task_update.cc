@@ -61,6 +61,18 @@ std::string_view OwnOr(const AppliedEntry& entry, const std::string& own, const 
   return own.empty() || entry.version < kApplyVersionOfOwnReasons ? shared : own;
 }
 
+// Whether a command says that its worker is through with its tasks. A release can also come from an operator, who sets
+// `begun`, or from a node that could not deliver them.
+template <typename List>
+bool ComesWhenWorkEnds(const List& command) {
+  if constexpr (std::is_same_v<List, storage::v1::ReleaseCommand>) return command.by_holder() && !command.begun();
+  return !std::is_same_v<List, storage::v1::ExtendCommand>;
+}
+
+LeaseNews SettledLate(std::string_view queue, const storage::v1::Lease& lease) {
+  return {.kind = LeaseNews::kSettledLate, .token = lease.token(), .task = HashOfTask(queue, lease.task_id())};
+}
+
 }  // namespace
 
 void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome* outcome) {
@@ -101,6 +113,7 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
             if (!command.release().begun() && !row->resumes) Refund(queue, *row);
             if (command.release().begun() || row->advanced) NoteHandBack(entry_.now_us, row);
             if (IsReleasedOften(*row)) row->resumes = false;
+            if (!ComesWhenWorkEnds(command.release())) NoteEndOfLease(*row, LeaseNews::kLost, hints_);
             states_.Leave(queue, row);
             row->last_end = LeaseEnd::kReleased;
             row->no_retry = false;
@@ -149,10 +162,11 @@ void TaskMachine::CompleteTask(const storage::v1::CompleteCommand& command, stor
   const storage::v1::Lease& lease = command.ack().leases(0);
   CachedQueue* queue = queues_.FindEvenDormant(command.ack().queue());
   TaskRow row;
-  outcome->set_status(storage::v1::LEASE_STATUS_NOT_FOUND);
-  if (queue == nullptr || !states_.Find(*queue, lease.task_id(), &row)) return;
-  outcome->set_status(Judge(*queue, row, lease, LeaseEnd::kAcked));
-  if (outcome->status() != storage::v1::LEASE_STATUS_OK && !entry_.Planted(PlantedBug::kCompletedTwice)) return;
+  const bool known = queue != nullptr && states_.Find(*queue, lease.task_id(), &row);
+  outcome->set_status(known ? Judge(*queue, row, lease, LeaseEnd::kAcked) : storage::v1::LEASE_STATUS_NOT_FOUND);
+  if (outcome->status() != storage::v1::LEASE_STATUS_OK && !(known && entry_.Planted(PlantedBug::kCompletedTwice))) {
+    return hints_.lease_news.push_back(SettledLate(command.ack().queue(), lease));
+  }
   Enqueuer::Loads loads;
   loads[command.ack().queue()] = enqueuer_.LoadOfFinishing(*queue, row);
   for (const storage::v1::EnqueueCommand& next : command.follow_ups()) {
@@ -178,11 +192,14 @@ void TaskMachine::UpdateEach(const List& command, LeaseEnd end, const Act& act,
   for (const storage::v1::Lease& lease : command.leases()) {
     storage::v1::LeaseUpdate* update = outcome->add_updates();
     TaskRow row;
-    if (queue == nullptr || !states_.Find(*queue, lease.task_id(), &row)) {
-      update->set_status(storage::v1::LEASE_STATUS_NOT_FOUND);
-      continue;
+    const bool known = queue != nullptr && states_.Find(*queue, lease.task_id(), &row);
+    update->set_status(known ? Judge(*queue, row, lease, end) : storage::v1::LEASE_STATUS_NOT_FOUND);
+    if (ComesWhenWorkEnds(command)) {
+      hints_.lease_news.push_back(update->status() == storage::v1::LEASE_STATUS_OK
+                                      ? LeaseNews{.kind = LeaseNews::kSettled, .token = row.token}
+                                      : SettledLate(command.queue(), lease));
     }
-    update->set_status(Judge(*queue, row, lease, end));
+    if (!known) continue;
     if constexpr (std::is_same_v<List, storage::v1::ReleaseCommand>) {
       const bool ok = update->status() == storage::v1::LEASE_STATUS_OK;
       const bool held = ok && !command.by_holder() && !leases_.ReachedNobody(*queue, row, command.delivery());
@@ -252,7 +269,9 @@ void TaskMachine::ExtendLease(CachedQueue* queue, const storage::v1::Lease& leas
   KeepCheckpoint(entry_, lease, &queue->row, row);
   if (DeservesAcquittal(*queue, *row)) leases_.Acquit(*queue, row);
   const int64_t before_us = row->due_us;
-  leases_.SetDeadline(*queue, LeaseDuration(*queue, command), row);
+  const int64_t duration_us = LeaseDuration(*queue, command);
+  hints_.lease_news.push_back({.kind = LeaseNews::kExtended, .token = row->token, .duration_us = duration_us});
+  leases_.SetDeadline(*queue, duration_us, row);
   states_.Put(*queue, lease.task_id(), *row);
   leases_.MoveDeadline(*queue, lease.task_id(), *row, before_us);
 }

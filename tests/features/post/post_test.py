@@ -100,8 +100,8 @@ class Requests(Case):
         self.assertEqual(headers, {
             "host": endpoint.url.removeprefix("http://"), "authorization": "Bearer a", "content-length": "1",
             "content-type": "application/octet-stream", "fila-queue": self.queue, "fila-attempt": "1",
-            "fila-snoozes": "0", "fila-group": "a%20b", "fila-priority": "0", "traceparent": TRACE,
-            "tracestate": "a=1,\tb=2"})
+            "fila-attempts-since-redrive": "1", "fila-snoozes": "0", "fila-group": "a%20b", "fila-priority": "0",
+            "traceparent": TRACE, "tracestate": "a=1,\tb=2"})
 
     def test_any_url_of_curl_works_and_its_password_stays_hidden(self) -> None:
         basic = base64.b64encode(b"me:hush-hush-hush!").decode()

@@ -20,6 +20,10 @@ FIRST_TASK_STATE_DONE: FirstTaskState
 FIRST_TASK_STATE_LEASED: FirstTaskState
 FIRST_TASK_STATE_READY: FirstTaskState
 FIRST_TASK_STATE_UNSPECIFIED: FirstTaskState
+LEASE_END_CANCELLED: LeaseEnd
+LEASE_END_LOST: LeaseEnd
+LEASE_END_TIMED_OUT: LeaseEnd
+LEASE_END_UNSPECIFIED: LeaseEnd
 TASK_END_CANCELLED: TaskEnd
 TASK_END_DEAD: TaskEnd
 TASK_END_DONE: TaskEnd
@@ -93,13 +97,14 @@ class CompleteAndEnqueueResponse(_message.Message):
     def __init__(self, status: _Optional[_Union[AckStatus, str]] = ..., receipts: _Optional[_Iterable[_Union[Receipt, _Mapping]]] = ..., result_problem: _Optional[str] = ...) -> None: ...
 
 class ConsumeRequest(_message.Message):
-    __slots__ = ["ack", "begun", "credit", "credit_bytes", "extend", "nack", "start"]
+    __slots__ = ["ack", "begun", "credit", "credit_bytes", "extend", "nack", "no_more_tasks", "start"]
     ACK_FIELD_NUMBER: _ClassVar[int]
     BEGUN_FIELD_NUMBER: _ClassVar[int]
     CREDIT_BYTES_FIELD_NUMBER: _ClassVar[int]
     CREDIT_FIELD_NUMBER: _ClassVar[int]
     EXTEND_FIELD_NUMBER: _ClassVar[int]
     NACK_FIELD_NUMBER: _ClassVar[int]
+    NO_MORE_TASKS_FIELD_NUMBER: _ClassVar[int]
     START_FIELD_NUMBER: _ClassVar[int]
     ack: AckRequest
     begun: int
@@ -107,38 +112,45 @@ class ConsumeRequest(_message.Message):
     credit_bytes: int
     extend: ExtendLeaseRequest
     nack: NackRequest
+    no_more_tasks: bool
     start: ConsumeStart
-    def __init__(self, start: _Optional[_Union[ConsumeStart, _Mapping]] = ..., credit: _Optional[int] = ..., credit_bytes: _Optional[int] = ..., begun: _Optional[int] = ..., ack: _Optional[_Union[AckRequest, _Mapping]] = ..., nack: _Optional[_Union[NackRequest, _Mapping]] = ..., extend: _Optional[_Union[ExtendLeaseRequest, _Mapping]] = ...) -> None: ...
+    def __init__(self, start: _Optional[_Union[ConsumeStart, _Mapping]] = ..., credit: _Optional[int] = ..., credit_bytes: _Optional[int] = ..., begun: _Optional[int] = ..., ack: _Optional[_Union[AckRequest, _Mapping]] = ..., nack: _Optional[_Union[NackRequest, _Mapping]] = ..., extend: _Optional[_Union[ExtendLeaseRequest, _Mapping]] = ..., no_more_tasks: bool = ...) -> None: ...
 
 class ConsumeResponse(_message.Message):
-    __slots__ = ["ack", "begun", "error", "extend", "nack", "tasks"]
+    __slots__ = ["ack", "begun", "ended", "error", "extend", "nack", "tasks"]
     ACK_FIELD_NUMBER: _ClassVar[int]
     BEGUN_FIELD_NUMBER: _ClassVar[int]
+    ENDED_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
     EXTEND_FIELD_NUMBER: _ClassVar[int]
     NACK_FIELD_NUMBER: _ClassVar[int]
     TASKS_FIELD_NUMBER: _ClassVar[int]
     ack: AckResponse
     begun: int
+    ended: _containers.RepeatedCompositeFieldContainer[EndedLease]
     error: _status_pb2.Status
     extend: ExtendLeaseResponse
     nack: NackResponse
     tasks: _containers.RepeatedCompositeFieldContainer[LeasedTask]
-    def __init__(self, tasks: _Optional[_Iterable[_Union[LeasedTask, _Mapping]]] = ..., begun: _Optional[int] = ..., ack: _Optional[_Union[AckResponse, _Mapping]] = ..., nack: _Optional[_Union[NackResponse, _Mapping]] = ..., extend: _Optional[_Union[ExtendLeaseResponse, _Mapping]] = ..., error: _Optional[_Union[_status_pb2.Status, _Mapping]] = ...) -> None: ...
+    def __init__(self, tasks: _Optional[_Iterable[_Union[LeasedTask, _Mapping]]] = ..., begun: _Optional[int] = ..., ack: _Optional[_Union[AckResponse, _Mapping]] = ..., nack: _Optional[_Union[NackResponse, _Mapping]] = ..., extend: _Optional[_Union[ExtendLeaseResponse, _Mapping]] = ..., error: _Optional[_Union[_status_pb2.Status, _Mapping]] = ..., ended: _Optional[_Iterable[_Union[EndedLease, _Mapping]]] = ...) -> None: ...
 
 class ConsumeStart(_message.Message):
-    __slots__ = ["lease_duration", "queue", "return_unbegun", "worker_id", "worker_info"]
+    __slots__ = ["concurrency", "held", "lease_duration", "queue", "return_unbegun", "worker_id", "worker_info"]
+    CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
+    HELD_FIELD_NUMBER: _ClassVar[int]
     LEASE_DURATION_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     RETURN_UNBEGUN_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     WORKER_INFO_FIELD_NUMBER: _ClassVar[int]
+    concurrency: int
+    held: _containers.RepeatedCompositeFieldContainer[LeaseRef]
     lease_duration: _duration_pb2.Duration
     queue: str
     return_unbegun: bool
     worker_id: str
     worker_info: WorkerInfo
-    def __init__(self, queue: _Optional[str] = ..., worker_id: _Optional[str] = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., return_unbegun: bool = ..., worker_info: _Optional[_Union[WorkerInfo, _Mapping]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., worker_id: _Optional[str] = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., return_unbegun: bool = ..., worker_info: _Optional[_Union[WorkerInfo, _Mapping]] = ..., concurrency: _Optional[int] = ..., held: _Optional[_Iterable[_Union[LeaseRef, _Mapping]]] = ...) -> None: ...
 
 class DequeueRequest(_message.Message):
     __slots__ = ["lease_duration", "max_tasks", "prefetch", "queue", "request_id", "wait", "worker_id", "worker_info"]
@@ -165,6 +177,16 @@ class DequeueResponse(_message.Message):
     TASKS_FIELD_NUMBER: _ClassVar[int]
     tasks: _containers.RepeatedCompositeFieldContainer[LeasedTask]
     def __init__(self, tasks: _Optional[_Iterable[_Union[LeasedTask, _Mapping]]] = ...) -> None: ...
+
+class EndedLease(_message.Message):
+    __slots__ = ["lease_token", "reason", "task_id"]
+    LEASE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    TASK_ID_FIELD_NUMBER: _ClassVar[int]
+    lease_token: int
+    reason: LeaseEnd
+    task_id: str
+    def __init__(self, task_id: _Optional[str] = ..., lease_token: _Optional[int] = ..., reason: _Optional[_Union[LeaseEnd, str]] = ...) -> None: ...
 
 class EnqueueBatchRequest(_message.Message):
     __slots__ = ["atomic", "queue", "tasks"]
@@ -297,7 +319,7 @@ class LeaseRef(_message.Message):
     def __init__(self, task_id: _Optional[str] = ..., lease_token: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., progress: _Optional[_Union[Progress, _Mapping]] = ..., checkpoint: _Optional[bytes] = ..., checkpoint_number: _Optional[int] = ..., reason: _Optional[str] = ..., stack_trace: _Optional[str] = ...) -> None: ...
 
 class LeasedTask(_message.Message):
-    __slots__ = ["attempt", "checkpoint", "deferred", "enqueue_time", "group", "headers", "last_attempt", "lease_deadline", "lease_duration", "lease_token", "no_reserve", "payload", "priority", "queue", "set", "snoozes", "task_id", "time_limit", "traceparent", "tracestate", "webhook_id"]
+    __slots__ = ["attempt", "attempts_since_redrive", "checkpoint", "deferred", "enqueue_time", "group", "headers", "last_attempt", "lease_deadline", "lease_duration", "lease_token", "no_reserve", "payload", "priority", "queue", "set", "snoozes", "task_id", "time_limit", "traceparent", "tracestate", "webhook_id"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -305,6 +327,7 @@ class LeasedTask(_message.Message):
         key: str
         value: str
         def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    ATTEMPTS_SINCE_REDRIVE_FIELD_NUMBER: _ClassVar[int]
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     CHECKPOINT_FIELD_NUMBER: _ClassVar[int]
     DEFERRED_FIELD_NUMBER: _ClassVar[int]
@@ -327,6 +350,7 @@ class LeasedTask(_message.Message):
     TRACESTATE_FIELD_NUMBER: _ClassVar[int]
     WEBHOOK_ID_FIELD_NUMBER: _ClassVar[int]
     attempt: int
+    attempts_since_redrive: int
     checkpoint: bytes
     deferred: bool
     enqueue_time: _timestamp_pb2.Timestamp
@@ -347,7 +371,7 @@ class LeasedTask(_message.Message):
     traceparent: str
     tracestate: str
     webhook_id: str
-    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., attempt: _Optional[int] = ..., lease_token: _Optional[int] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., deferred: bool = ..., snoozes: _Optional[int] = ..., group: _Optional[str] = ..., priority: _Optional[int] = ..., no_reserve: bool = ..., last_attempt: bool = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., checkpoint: _Optional[bytes] = ..., webhook_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., attempt: _Optional[int] = ..., lease_token: _Optional[int] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., deferred: bool = ..., snoozes: _Optional[int] = ..., group: _Optional[str] = ..., priority: _Optional[int] = ..., no_reserve: bool = ..., last_attempt: bool = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., checkpoint: _Optional[bytes] = ..., webhook_id: _Optional[str] = ..., attempts_since_redrive: _Optional[int] = ...) -> None: ...
 
 class NackRequest(_message.Message):
     __slots__ = ["backoff", "delay", "leases", "not_begun", "queue", "reason", "reject", "snooze", "stack_trace", "whole_group"]
@@ -535,4 +559,7 @@ class AckStatus(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
 
 class TaskEnd(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class LeaseEnd(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []

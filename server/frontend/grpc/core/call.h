@@ -27,6 +27,7 @@
 
 namespace fila::api {
 
+class LeaseKeeper;
 class WorkerCensus;
 class WorkerRegistry;
 
@@ -47,6 +48,9 @@ struct ApiEnv {
   std::shared_ptr<WorkerRegistry> workers = nullptr;               // those that call this node
   std::shared_ptr<WorkerCensus> census = nullptr;                  // those of the cluster
   std::function<void(const std::string& peer)> hang_up = nullptr;  // closes the connection with this PeerOf
+  // For how long nothing has arrived on the connection with this PeerOf.
+  std::function<absl::Duration(const std::string& peer)> silence_of = nullptr;
+  std::shared_ptr<LeaseKeeper> leases = nullptr;  // of the streams that have a concurrency
   // WaitTask calls read on a thread of their own, so that thousands of them hold up no other read.
   connections::Quota looks{"fila:waits"};
   std::atomic<size_t> task_waits{0};

@@ -4,6 +4,7 @@
 #define FILA_SERVER_FRONTEND_GRPC_CORE_STREAM_GATE_H_
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -23,6 +24,12 @@ class StreamGate {
     *node = arrival_.env->backend;
     return std::nullopt;
   }
+  // The same for the keeper of leases.
+  [[nodiscard]] Refusal Admit(std::string_view queue, LeaseKeeper** keeper) const {
+    if (Refusal refusal = arrival_.permit.Check(queue)) return refusal;
+    *keeper = arrival_.env->leases.get();
+    return std::nullopt;
+  }
   // As Permit::Renew.
   Refusal Renew(std::optional<std::string_view> queue) { return arrival_.permit.Renew(arrival_.env->access, queue); }
 
@@ -37,6 +44,10 @@ class StreamGate {
   LargeEnqueues& large_enqueues() const { return arrival_.env->large_enqueues; }
   WorkerRegistry* workers() const { return arrival_.env->workers.get(); }
   Error EnqueueError(CallEnd end) const { return api::EnqueueError(arrival_.env, end); }
+  // Returns a function that tells for how long the caller's connection has been silent. It can outlive the call.
+  std::function<absl::Duration()> SilenceMeter() const {
+    return [env = arrival_.env, peer = PeerOf(*arrival_.context)] { return env->silence_of(peer); };
+  }
   void HangUpIfSentAway() const { api::HangUpIfSentAway(*arrival_.env, *arrival_.context); }
 
  private:

@@ -16,6 +16,7 @@ constexpr uint64_t kCreditMax = 10'000;  // queue.proto
 // It stops reading at this many unanswered updates or leases in them.
 constexpr size_t kUpdatesMax = 1024;
 constexpr size_t kUpdatedLeasesMax = 4000;
+constexpr auto kPauseAfterFailedLease = std::chrono::milliseconds(250);
 
 size_t LeasesOf(const v1::ConsumeRequest& update) {
   // Only one of them is set.
@@ -24,7 +25,7 @@ size_t LeasesOf(const v1::ConsumeRequest& update) {
 
 bool IsEmptyStart(const v1::ConsumeStart& start) {
   return start.queue().empty() && start.worker_id().empty() && IsZero(start.lease_duration()) &&
-         !start.return_unbegun();
+         !start.return_unbegun() && start.concurrency() == 0 && start.held().empty();
 }
 
 template <typename Message>
@@ -79,6 +80,7 @@ Refusal ConsumeCall::Take() {
   if (Refusal refusal = TakeStart()) return refusal;
   if (Refusal refusal = TakeBegun()) return refusal;
   if (Refusal refusal = TakeCredit()) return refusal;
+  if (Refusal refusal = TakeStop()) return refusal;
   TakeUpdate();
   return std::nullopt;
 }
@@ -98,9 +100,23 @@ Refusal ConsumeCall::TakeStart() {
   if (Refusal refusal = PlanDequeue(request, gate_.settings(), &plan)) return refusal;
   if (Refusal refusal = gate_.Admit(plan.lease.queue(), &node_)) return refusal;
   lease_ = std::move(plan.lease);
+  if (Refusal refusal = OpenSlots()) return refusal;
   visit_ = OpenVisit(gate_.workers(), *context_, lease_, in_.start().worker_info());
   return_unbegun_ = in_.start().return_unbegun();
   bytes_limited_ = in_.credit_bytes() > 0;
+  return std::nullopt;
+}
+
+Refusal ConsumeCall::OpenSlots() {
+  if (Refusal refusal = CheckSlots(in_.start(), gate_.settings())) return refusal;
+  if (in_.start().concurrency() == 0) return std::nullopt;
+  LeaseKeeper* keeper = nullptr;
+  if (Refusal refusal = gate_.Admit(lease_.queue(), &keeper)) return refusal;
+  const auto changed = [weak = weak_from_this()] {
+    if (const std::shared_ptr<ConsumeCall> self = weak.lock()) self->Advance();
+  };
+  slots_.emplace(keeper, in_.start(), lease_,
+                 LeaseKeeper::Watcher{.silence = gate_.SilenceMeter(), .changed = changed});
   return std::nullopt;
 }
 
@@ -117,6 +133,10 @@ Refusal ConsumeCall::TakeBegun() {
 }
 
 Refusal ConsumeCall::TakeCredit() {
+  if (slots_ && (in_.credit() > 0 || in_.credit_bytes() > 0)) {
+    return BadField(in_.credit() > 0 ? "credit" : "credit_bytes", "CONCURRENCY_WITH_CREDIT",
+                    "can't be used with concurrency: an ack or nack brings the next task");
+  }
   const uint64_t open = credit_ + (return_unbegun_ ? unbegun_.size() : 0);
   if (open + in_.credit() > kCreditMax) {
     return BadField("credit", "CREDIT_OUT_OF_RANGE",
@@ -127,6 +147,13 @@ Refusal ConsumeCall::TakeCredit() {
   constexpr int64_t kBytesMax = int64_t{1} << 50;
   bytes_left_ += static_cast<int64_t>(std::min<uint64_t>(in_.credit_bytes(), kBytesMax));
   bytes_left_ = std::min(bytes_left_, kBytesMax);
+  return std::nullopt;
+}
+
+Refusal ConsumeCall::TakeStop() {
+  if (!in_.no_more_tasks()) return std::nullopt;
+  if (!slots_) return BadField("no_more_tasks", "CONCURRENCY_MISSING", "needs concurrency in the first message");
+  if (!std::exchange(no_more_tasks_, true) && leasing_) PacedDequeue::Cancel(dequeue_);
   return std::nullopt;
 }
 
@@ -144,6 +171,7 @@ void ConsumeCall::TakeUpdate() {
   if (in_.update_case() == v1::ConsumeRequest::UPDATE_NOT_SET) return;
   const uint64_t number = first_update_ + updates_.size();
   Update& update = updates_.emplace_back();
+  if (slots_) slots_->Free(in_.has_ack() ? in_.ack().leases() : in_.nack().leases());
   std::string command;
   const Refusal refusal = LeasesOf(in_) == 0 ? std::nullopt : PlanUpdate(&command);
   SetKindOfUpdate(in_, &update.request);
@@ -194,16 +222,19 @@ void ConsumeCall::OnUpdated(uint64_t number, const CallOutcome& outcome) {
 
 // Tasks
 
-bool ConsumeCall::WantsTasks() const {
-  return !ending_ && !leasing_ && tasks_.tasks().empty() && credit_ > 0 && (!bytes_limited_ || bytes_left_ > 0);
+uint64_t ConsumeCall::Wanted() const {
+  if (no_more_tasks_ || (bytes_limited_ && bytes_left_ <= 0)) return 0;
+  return slots_ ? slots_->free() : credit_;
 }
+
+bool ConsumeCall::WantsTasks() const { return !ending_ && !leasing_ && tasks_.tasks().empty() && Wanted() > 0; }
 
 void ConsumeCall::Lease() {
   const absl::Duration until_deadline = UntilDeadline(*context_);
   if (until_deadline < 2 * kWaitMargin) return;  // the call is about to end
   const absl::Duration wait = std::min(until_deadline - kWaitMargin, kWaitMax);
   storage::v1::LeaseCommand lease = lease_;
-  lease.set_max_tasks(static_cast<uint32_t>(std::min<uint64_t>(credit_, kDequeueTasksMax)));
+  lease.set_max_tasks(static_cast<uint32_t>(std::min<uint64_t>(Wanted(), kDequeueTasksMax)));
   lease.set_max_bytes(LeaseBytesMax(lease.max_tasks()));
   if (bytes_limited_) lease.set_max_bytes(std::min(lease.max_bytes(), static_cast<uint64_t>(bytes_left_)));
   leasing_ = true;
@@ -229,11 +260,19 @@ void ConsumeCall::OnLeased(CallOutcome&& outcome, connections::Share share) {
     }
     if (outcome.end == CallEnd::kDone) {
       AddTasks(std::move(*outcome.result.mutable_lease()));
-    } else if (!ending_) {
+    } else if (slots_ && (outcome.end == CallEnd::kOverloaded || outcome.end == CallEnd::kUnknown)) {
+      LeaseAfterPause();  // ending the stream would put the leases that it has at risk
+    } else if (!ending_ && !no_more_tasks_) {
       End(ToGrpcStatus(FromCallEnd(outcome.end)));
     }
   }
   Advance();
+}
+
+void ConsumeCall::LeaseAfterPause() {
+  leasing_ = true;
+  gate_.replier().PostAt(std::chrono::steady_clock::now() + kPauseAfterFailedLease,
+                         [self = shared_from_this()] { self->OnLeased({}, nullptr); });  // as if no task was ready
 }
 
 void ConsumeCall::AddTasks(storage::v1::LeaseOutcome&& outcome) {
@@ -242,7 +281,8 @@ void ConsumeCall::AddTasks(storage::v1::LeaseOutcome&& outcome) {
     lease.set_task_id(task.task_id());
     lease.set_token(task.token());
   }
-  if (ending_) return ReturnUnbegun();
+  if (ending_ || no_more_tasks_) return ReturnUnbegun();
+  if (slots_) slots_->Fill(outcome);
   v1::DequeueResponse tasks;
   FillDequeue(lease_.queue(), std::move(outcome), &tasks);
   credit_ -= std::min<uint64_t>(credit_, static_cast<uint64_t>(tasks.tasks_size()));
@@ -275,6 +315,7 @@ void ConsumeCall::End(const grpc::Status& status) {
   end_ = status;
   tasks_ = v1::ConsumeResponse();
   tasks_share_.reset();
+  slots_.reset();
   if (leasing_) PacedDequeue::Cancel(dequeue_);
   ReturnUnbegun();
 }
@@ -300,15 +341,16 @@ void ConsumeCall::Advance() {
 
 bool ConsumeCall::HasRoom() const { return updates_.size() < kUpdatesMax && updated_leases_ < kUpdatedLeasesMax; }
 
-bool ConsumeCall::IsOver() const {
+bool ConsumeCall::IsOver() {
   if (broken_) return true;
   if (!updates_.empty()) return false;
+  if (slots_) return no_more_tasks_ && slots_->empty();
   return ending_ || (read_ended_ && !leasing_ && tasks_.tasks().empty() && !WantsTasks());
 }
 
 bool ConsumeCall::TakeResponse() {
   const bool answer = !updates_.empty() && updates_.front().answered;
-  if (!answer && tasks_.tasks().empty() && begun_told_ == begun_) return false;
+  if (!answer && tasks_.tasks().empty() && begun_told_ == begun_) return slots_ && slots_->TellEnded(&out_);
   if (answer) {
     out_ = std::move(updates_.front().answer);
     updated_leases_ -= LeasesOf(updates_.front().request);
@@ -324,6 +366,7 @@ bool ConsumeCall::TakeResponse() {
   sent_ += static_cast<uint64_t>(out_.tasks_size());
   out_.set_begun(begun_);
   begun_told_ = begun_;
+  if (slots_ && tasks_.tasks().empty()) slots_->TellEnded(&out_);
   return true;
 }
 
@@ -381,6 +424,7 @@ void ConsumeCall::OnDone() {
   std::lock_guard lock(mutex_);
   // After any other end, the worker is expected to open a new stream.
   end_.ok() || end_.error_code() == grpc::StatusCode::CANCELLED ? visit_.BreakOff() : visit_.End();
+  slots_.reset();
   ReturnUnbegun();
 }
 

@@ -1,4 +1,4 @@
-// A Consume call: leases tasks for its caller while there is credit, and passes the caller's updates to the node.
+// A Consume call: leases tasks for its caller while it has credit or free slots, and passes its updates to the node.
 #ifndef FILA_SERVER_FRONTEND_GRPC_QUEUE_CONSUME_CALL_H_
 #define FILA_SERVER_FRONTEND_GRPC_QUEUE_CONSUME_CALL_H_
 
@@ -7,12 +7,14 @@
 #include <deque>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "fila/v1/queue.pb.h"
 #include "server/frontend/grpc/core/stream_gate.h"
+#include "server/frontend/grpc/queue/worker_slots.h"
 #include "server/frontend/shared/requests/paced_dequeue.h"
 #include "server/frontend/shared/workers/worker_registry.h"
 
@@ -21,9 +23,9 @@ namespace fila::api {
 // It leases one group of tasks while it writes the previous one, and no more. So a caller that doesn't read holds few
 // tasks.
 //
-// Threads: gRPC calls OnReadDone, OnWriteDone, OnCancel and OnDone. The replier's thread brings outcomes. Any thread
-// can call Drain and Recheck. Each changes the state under the mutex, then calls Advance for the next steps. The object
-// lives until gRPC has finished with it and the node has dropped all callbacks.
+// Threads: gRPC calls OnReadDone, OnWriteDone, OnCancel and OnDone. The replier's thread brings outcomes, and the
+// lease keeper's free slots. Any thread can call Drain and Recheck. Each changes the state under the mutex, then calls
+// Advance for the next steps. The object lives until gRPC has finished with it and the node has dropped all callbacks.
 class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1::ConsumeResponse>,
                           public Drainable,
                           public std::enable_shared_from_this<ConsumeCall> {
@@ -44,15 +46,20 @@ class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1::C
   // These handle one message.
   Refusal Take();
   Refusal TakeStart();
+  Refusal OpenSlots();
   Refusal TakeBegun();
   Refusal TakeCredit();
+  Refusal TakeStop();
   void TakeUpdate();
   Refusal PlanUpdate(std::string* command);
   void OnUpdated(uint64_t number, const CallOutcome& outcome);
 
+  // How many more tasks the caller takes.
+  uint64_t Wanted() const;
   bool WantsTasks() const;
   void Lease();
   void OnLeased(CallOutcome&& outcome, connections::Share share);
+  void LeaseAfterPause();
   void AddTasks(storage::v1::LeaseOutcome&& outcome);
 
   // Ends the call with `status` once the caller has the answers to its updates. The caller holds the mutex.
@@ -62,7 +69,7 @@ class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1::C
   // Fills `out_`. Returns false if there is nothing to write.
   bool TakeResponse();
   bool HasRoom() const;
-  bool IsOver() const;
+  bool IsOver();
   // Returns the tasks that the caller has not begun to the queue. The caller holds the mutex.
   void ReturnUnbegun();
 
@@ -90,6 +97,8 @@ class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1::C
   uint64_t credit_ = 0;
   bool bytes_limited_ = false;
   int64_t bytes_left_ = 0;
+  std::optional<WorkerSlots> slots_;  // with a concurrency, instead of credit
+  bool no_more_tasks_ = false;
 
   bool leasing_ = false;
   std::weak_ptr<PacedDequeue> dequeue_;     // while leasing_

@@ -21,6 +21,7 @@
 #include <thread>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "common/text/names.h"
@@ -122,6 +123,15 @@ class EpollAcceptor final : public Acceptor {
     if (to_hang_up_.insert(from).second) eventfd_write(wake_.get(), 1);
   }
 
+  absl::Duration SilenceOf(const Endpoint& from) override {
+    const std::lock_guard lock(mutex_);
+    const auto found = handed_over_.find(from);
+    tcp_info info{};
+    socklen_t size = sizeof(info);
+    if (found != handed_over_.end()) getsockopt(found->second, IPPROTO_TCP, TCP_INFO, &info, &size);
+    return absl::Milliseconds(info.tcpi_last_data_recv);
+  }
+
   void Stop() override {
     if (!thread_.joinable()) return;
     // These first: a hand-over may end only when the acceptor's thread cuts its connection.
@@ -132,6 +142,8 @@ class EpollAcceptor final : public Acceptor {
     eventfd_write(wake_.get(), 1);
     thread_.join();
     listeners_.clear();
+    const std::lock_guard lock(mutex_);
+    handed_over_.clear();
     connections_.clear();
   }
 
@@ -269,6 +281,10 @@ class EpollAcceptor final : public Acceptor {
     }
     // Publish before handing over: gRPC may answer a call at once, and the counts must include this connection by then.
     Publish();
+    {
+      const std::lock_guard lock(mutex_);
+      handed_over_[connection->from] = ours;
+    }
     server.Add(id, std::move(theirs));
     if (route == Route::kClient && watch_.has_value()) watch_->Add(id, connection->from, ours);
     return true;
@@ -326,6 +342,11 @@ class EpollAcceptor final : public Acceptor {
     // Without this, epoll would keep reporting the socket for as long as gRPC has its descriptor.
     epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
     shutdown(fd, SHUT_RDWR);
+    {
+      const std::lock_guard lock(mutex_);
+      const auto listed = handed_over_.find(found->second.from);
+      if (listed != handed_over_.end() && listed->second == fd) handed_over_.erase(listed);
+    }
     connections_.erase(found);
     to_clients_.Withdraw(id);
     if (to_peers_.has_value()) to_peers_->Withdraw(id);
@@ -358,7 +379,8 @@ class EpollAcceptor final : public Acceptor {
   std::thread thread_;
   std::atomic<bool> stopping_{false};
   std::mutex mutex_;
-  absl::flat_hash_set<Endpoint> to_hang_up_;  // guarded by mutex_
+  absl::flat_hash_set<Endpoint> to_hang_up_;        // guarded by mutex_
+  absl::flat_hash_map<Endpoint, int> handed_over_;  // the same; our descriptors
 
   // Only the acceptor's thread uses these.
   absl::Time now_ = MonotonicNow();

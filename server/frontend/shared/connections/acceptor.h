@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "server/common/net/listen.h"
 #include "server/frontend/shared/connections/connection_ledger.h"
 #include "server/frontend/shared/connections/hand_over_thread.h"
@@ -53,6 +54,9 @@ class Acceptor {
   // Closes the connection from there in a moment, when the answers on their way have been sent. gRPC has no call for
   // that. Ignores an unknown one.
   virtual void HangUp(const Endpoint& from) = 0;
+
+  // For how long no byte has arrived on the connection from there. Zero for an unknown one.
+  virtual absl::Duration SilenceOf(const Endpoint& from) = 0;
 
   // Stops accepting, and closes silent connections. The ones handed over continue without being watched. After this
   // returns, nothing is handed over. Can be repeated.

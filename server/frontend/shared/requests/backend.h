@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,6 +18,7 @@
 #include "fila/storage/v1/command.pb.h"
 #include "fila/v1/cluster.pb.h"
 #include "server/common/tasks/call.h"
+#include "server/common/tasks/lease_news.h"
 #include "server/frontend/shared/requests/local_reads.h"
 
 namespace fila::api {
@@ -28,6 +30,9 @@ using Done = std::function<void(CallOutcome&&)>;
 // Gets the disk of a node that may become a peer. UNAVAILABLE: it does not answer. ALREADY_EXISTS: another process
 // votes with its id. FAILED_PRECONDITION: it does not fit. Called once, on any thread. Must not block.
 using NewcomerChecked = std::function<void(absl::StatusOr<Incarnation>)>;
+
+// Called on the apply thread, in the order of the log. Must not block.
+using LeaseFollower = std::function<void(std::span<const LeaseNews>)>;
 
 // The leader, as far as this node knows.
 struct LeaderHint {
@@ -107,6 +112,8 @@ class Backend {
   // Call this when the caller is gone. Drops `done` without calling it, and releases the tasks that the call still
   // leases.
   virtual void Cancel(Ticket ticket) = 0;
+  // Replaces the last follower, which is not called after this. Null: none.
+  virtual void FollowLeases(LeaseFollower /*follower*/) {}
 
   // Returns a Lamport time above `observed` from this node's clock, for responses that need no other call to the node.
   virtual uint64_t Lamport(uint64_t observed) = 0;

@@ -41,7 +41,7 @@ inline constexpr uint64_t kLamportLeadMax = uint64_t{1} << 40;
 inline constexpr size_t kAnswerBytesMax = size_t{4} << 20;
 // The most that a leased task adds to an answer besides its payload, checkpoint and headers: names, times, and the
 // frames of 64 headers and of the three that a set adds.
-inline constexpr size_t kLeasedTaskFrameBytes = 1164;
+inline constexpr size_t kLeasedTaskFrameBytes = 1171;
 
 // The node answers this long before the caller's deadline...
 inline constexpr absl::Duration kReplyMargin = absl::Milliseconds(20);

@@ -157,6 +157,7 @@ void FillDequeue(const std::string& queue, storage::v1::LeaseOutcome&& outcome, 
       (*to->mutable_headers())[header.name()] = std::move(*header.mutable_value());
     }
     to->set_attempt(from.attempt());
+    to->set_attempts_since_redrive(from.attempts_since_redrive());
     to->set_snoozes(from.snoozes());
     if (!from.checkpoint().empty()) to->set_checkpoint(std::move(*from.mutable_checkpoint()));
     if (!from.group().empty()) to->set_group(std::move(*from.mutable_group()));

@@ -1,4 +1,4 @@
-// Fills Hints::events.
+// Fills Hints::events and Hints::lease_news.
 #ifndef FILA_SERVER_QUEUE_MACHINE_STATE_TASK_EVENTS_H_
 #define FILA_SERVER_QUEUE_MACHINE_STATE_TASK_EVENTS_H_
 
@@ -14,6 +14,11 @@ inline void NoteEvent(const CachedQueue& queue, TaskEvent::Kind kind, Hints& hin
   } else if (!queue.settings.temporary()) {
     hints.events.push_back({.queue = queue.row.number, .kind = kind});
   }
+}
+
+// Call this before a task leaves its state, unless its worker has settled it.
+inline void NoteEndOfLease(const TaskRow& row, LeaseNews::Kind kind, Hints& hints) {
+  if (row.state == TaskState::kLeased) hints.lease_news.push_back({.kind = kind, .token = row.token});
 }
 
 }  // namespace fila::queue

@@ -237,6 +237,7 @@ void TaskStates::DeleteRemoved(CachedQueue* queue, std::string_view task_id) {
   if (!FindRows(ledger_.table(), queue->row.number, task_id, &key_, &bytes, &task)) return;
   QueueRow counts = queue->row;  // already without this task
   ++meta_.task_count;            // so is this count, and End lowers it
+  NoteEndOfLease(task, LeaseNews::kCancelled, hints_);
   Leave(queue, &task);
   if (entry_.version >= kApplyVersionOfNotedRemovals) task.removal = Removal::kPurged;
   End(queue, task_id, &task, LeaseEnd::kCancelled);

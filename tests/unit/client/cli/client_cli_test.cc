@@ -733,7 +733,7 @@ TEST(Json, HasProtoNamesDefaultsAndNumbers) {
             R"({"queue":"q","task_id":"t","payload_base64":"//4=","headers":{"k":"v"},"attempt":0,)"
             R"("lease_token":18446744073709551615,"lease_deadline":"1970-01-01T00:00:01.500Z","set":"",)"
             R"("traceparent":"","tracestate":"","deferred":false,"snoozes":0,"group":"","no_reserve":false,)"
-            R"("last_attempt":false,"webhook_id":""})");
+            R"("last_attempt":false,"webhook_id":"","attempts_since_redrive":0})");
   v1::GetQueueStatsResponse stats;
   stats.mutable_oldest_age()->set_seconds(3);
   EXPECT_EQ(Print(ToJson(stats)),

@@ -51,7 +51,8 @@ void ClearNewerFields(uint32_t version, google::protobuf::Message* message) {
                                                          {"CommandResult.warning", 8},
                                                          {"EnqueueOutcome.warnings", 8},
                                                          {"LeasedTaskOutcome.last_attempt", 8},
-                                                         {"LeasedTaskOutcome.lease_duration_us", 8}};
+                                                         {"LeasedTaskOutcome.lease_duration_us", 8},
+                                                         {"LeasedTaskOutcome.attempts_since_redrive", 10}};
   const google::protobuf::Reflection& of = *message->GetReflection();
   std::vector<const google::protobuf::FieldDescriptor*> fields;
   of.ListFields(*message, &fields);
