@@ -239,6 +239,26 @@ TEST(Upgrade, WeightsAndSizesOfGroupsWaitForTheLastNode) {
   }
 }
 
+TEST(Upgrade, StreamsWithAConcurrencyWaitForTheLastNode) {
+  MixedCluster cluster(LastRelease());
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  v1::ConsumeRequest request;
+  request.mutable_start()->set_concurrency(1);
+  request.set_no_more_tasks(true);
+  for (const int id : {3, 2, 1}) {
+    cluster.Replace(id, ThisBuild());
+    ASSERT_TRUE(cluster.WaitUntilWhole());
+    ASSERT_TRUE(cluster.MakeLeader(3));
+    grpc::ClientContext context;
+    context.set_deadline(absl::ToChronoTime(absl::Now() + kPatience));
+    const auto stream = cluster.api(3).queue().Consume(&context);
+    stream->Write(request);
+    const grpc::Status status = stream->Finish();
+    EXPECT_EQ(status.ok(), id == 1) << status.error_message();
+    EXPECT_EQ(absl::StrContains(status.error_message(), "need version 0.7.0"), id != 1) << status.error_message();
+  }
+}
+
 TEST(Upgrade, TheMembersOfSetsWaitForTheLastNode) {
   MixedCluster cluster(LastRelease());
   ASSERT_TRUE(cluster.WaitUntilWhole());

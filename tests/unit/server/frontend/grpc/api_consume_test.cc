@@ -32,6 +32,12 @@ v1::ConsumeRequest StartWith(uint32_t credit) {
   return request;
 }
 
+v1::ConsumeRequest StartWithSlots(uint32_t concurrency) {
+  v1::ConsumeRequest request = StartWith(0);
+  request.mutable_start()->set_concurrency(concurrency);
+  return request;
+}
+
 v1::ConsumeRequest AckOf(const v1::LeasedTask& task) {
   v1::ConsumeRequest request;
   v1::LeaseRef* lease = request.mutable_ack()->add_leases();
@@ -179,6 +185,28 @@ TEST_F(ApiConsume, AFailedDequeueEndsTheStream) {
   EXPECT_TRUE(HasRetryInfo(RpcStatusOf(status)));
 }
 
+TEST_F(ApiConsume, AStreamWithSlotsOutlastsAnOverloadedNode) {
+  Open(StartWithSlots(3));
+  ASSERT_TRUE(backend_.WaitForAsked(1));
+  backend_.Answer(0, Ended(CallEnd::kOverloaded));
+  ASSERT_TRUE(backend_.WaitForAsked(2));
+  EXPECT_EQ(backend_.asked(1).command.lease().max_tasks(), 3U);
+  backend_.Answer(1, Ended(CallEnd::kNoLeader));
+  EXPECT_EQ(ReasonOf(End()), "NO_LEADER");
+}
+
+TEST_F(ApiConsume, TasksThatAreLeasedAfterNoMoreTasksGoBack) {
+  backend_.keep_cancelled = true;
+  Open(StartWithSlots(5));
+  ASSERT_TRUE(backend_.WaitForAsked(1));
+  v1::ConsumeRequest stop;
+  stop.set_no_more_tasks(true);
+  ASSERT_TRUE(stream_->Write(stop));
+  EXPECT_TRUE(End().ok());
+  backend_.Answer(0, Leased(1, 2));
+  EXPECT_EQ(ReturnedBy(1), (Ids{"t1", "t2"}));
+}
+
 TEST_F(ApiConsume, InvalidMessagesAreRefused) {
   struct Case {
     std::vector<v1::ConsumeRequest> messages;
@@ -204,6 +232,15 @@ TEST_F(ApiConsume, InvalidMessagesAreRefused) {
                r.set_begun(1);
              })},
        "BEGUN_OUT_OF_RANGE"},
+      {{StartWithSlots(10'001)}, "CONCURRENCY_OUT_OF_RANGE"},
+      {{with(StartWithSlots(1), [](auto& r) { r.set_credit_bytes(1); })}, "CONCURRENCY_WITH_CREDIT"},
+      {{StartWithSlots(1), with(none, [](auto& r) { r.set_credit(1); })}, "CONCURRENCY_WITH_CREDIT"},
+      {{with(StartWithSlots(1), [](auto& r) { r.mutable_start()->set_return_unbegun(true); })},
+       "CONCURRENCY_WITH_CREDIT"},
+      {{StartWith(0), with(none, [](auto& r) { r.mutable_start()->set_concurrency(1); })}, "START_REPEATED"},
+      {{with(StartWith(1), [](auto& r) { r.set_no_more_tasks(true); })}, "CONCURRENCY_MISSING"},
+      {{with(StartWith(1), [](auto& r) { r.mutable_start()->add_held()->set_task_id("a"); })}, "CONCURRENCY_MISSING"},
+      {{with(StartWithSlots(1), [](auto& r) { r.mutable_start()->add_held(); })}, "TASK_ID_INVALID"},
   };
   const auto stub = v1::QueueService::NewStub(channel_);
   for (const Case& one : cases) {
