@@ -126,6 +126,7 @@ class GrpcApiServer final : public ApiServer {
 
   void OnLeadershipChanged() override {
     health_.Refresh();
+    env_.leases->OnLeadershipChanged();
     if (!env_.backend->sends_away()) return;
     env_.replier.Post([this] {
       if (const std::optional<CallEnd> why = env_.backend->sends_away()) env_.streams.SendAway(*why);

@@ -175,6 +175,19 @@ class Slots(unittest.TestCase):
                 self.assertEqual(self.ack(3, c), "ACK_STATUS_OK")
                 self.assertEqual(stream.next().task_id, "d")
 
+    def test_a_node_that_can_not_renew_ends_the_stream(self):
+        self.begin(lease="1h")
+        stream = self.stream()
+        task = stream.next()
+        for node in 2, 3:
+            self.cluster.kill(node)
+        self.assertEqual(stream.next(), grpc.StatusCode.UNAVAILABLE)
+        self.cluster.start(2)
+        self.cluster.wait_ready(1, 2)
+        stream = self.stream(held=[task])
+        stream.send(ack={"leases": [lease_of(task)]}, no_more_tasks=True)
+        self.assertEqual(stream.next(), grpc.StatusCode.OK)
+
     def test_a_worker_keeps_its_task_while_its_only_thread_is_busy_and_not_when_it_is_killed(self):
         self.begin(ids=(1,))
         worker = self.busy_worker()

@@ -48,6 +48,7 @@ class StreamGate {
   std::function<absl::Duration()> SilenceMeter() const {
     return [env = arrival_.env, peer = PeerOf(*arrival_.context)] { return env->silence_of(peer); };
   }
+  void HangUp() const { arrival_.env->hang_up(PeerOf(*arrival_.context)); }
   void HangUpIfSentAway() const { api::HangUpIfSentAway(*arrival_.env, *arrival_.context); }
 
  private:

@@ -326,6 +326,10 @@ void ConsumeCall::Advance() {
   {
     std::lock_guard lock(mutex_);
     if (finished_) return;
+    if (slots_ && slots_->stranded()) {
+      End(ToGrpcStatus(FromCallEnd(CallEnd::kNoLeader)));
+      gate_.HangUp();  // behind a balancer, only a new connection leads to another node
+    }
     if (WantsTasks()) Lease();
     if (!writing_ && !broken_) writing_ = write = TakeResponse();
     if (!writing_ && IsOver()) finished_ = finish = true;

@@ -30,6 +30,8 @@ class WorkerSlots {
   // Whether the worker has settled all its tasks, and knows of all that have ended.
   bool empty() { return keeper_->SlotsTaken(stream_) == 0 && !HasEnded(); }
 
+  bool stranded() const { return keeper_->stranded(); }
+
   void Fill(const storage::v1::LeaseOutcome& leased) { keeper_->Keep(stream_, leased); }
   void Free(const LeaseKeeper::LeaseRefs& settled) { keeper_->Settle(stream_, settled); }
   // Adds as many ended leases as the response has room for. Returns whether there were any.

@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "server/frontend/shared/workers/worker_registry.h"
@@ -12,6 +13,8 @@ namespace {
 // Under light load, a follower hears of commits up to 40 ms late, unless its clients have made a linearizable read in
 // the last minute (rule 10). A slot would stay empty for that long after each ack that went to another node.
 constexpr absl::Duration kPromptingReadPeriod = absl::Seconds(30);
+// As long as other calls wait for a leader by default.
+constexpr absl::Duration kStrandedAfter = absl::Seconds(4);
 
 }  // namespace
 
@@ -34,6 +37,17 @@ void LeaseKeeper::Stop() {
   backend_->FollowLeases(nullptr);
   woken_.notify_one();
   thread_.join();
+}
+
+void LeaseKeeper::OnLeadershipChanged() {
+  const bool has_leader = backend_->leader().id != kNoNode;
+  const std::lock_guard lock(mutex_);
+  const absl::Time now = SteadyTime();
+  leaderless_since_ = has_leader ? absl::InfiniteFuture() : std::min(leaderless_since_, now);
+  const bool is_stranded = now - leaderless_since_ >= kStrandedAfter;
+  if (stranded_.exchange(is_stranded) || !is_stranded) return;
+  tell_all_ = true;
+  woken_.notify_one();
 }
 
 LeaseKeeper::StreamId LeaseKeeper::Open(const storage::v1::LeaseCommand& terms, const LeaseRefs& held,
@@ -93,11 +107,14 @@ void LeaseKeeper::Run() {
         leases_.Renew(SteadyTime(), [this](StreamId stream) { return watchers_.at(stream).silence(); });
     std::vector<std::function<void()>> changed;
     for (const StreamId stream : leases_.TakeChanged()) changed.push_back(watchers_.at(stream).changed);
+    if (std::exchange(tell_all_, false)) {
+      for (const auto& [stream, watcher] : watchers_) changed.push_back(watcher.changed);
+    }
     lock.unlock();
     for (KeptLeases::Renewal& renewal : renewals) Submit(std::move(renewal));
     for (const std::function<void()>& tell : changed) tell();
     lock.lock();
-    if (stopping_ || leases_.has_changed()) continue;
+    if (stopping_ || tell_all_ || leases_.has_changed()) continue;
     sleeps_until_ = leases_.next_due();
     woken_.wait_for(lock, absl::ToChronoNanoseconds(std::min(sleeps_until_ - SteadyTime(), absl::Hours(1))));
     sleeps_until_ = absl::InfinitePast();

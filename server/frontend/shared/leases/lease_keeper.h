@@ -3,6 +3,7 @@
 #ifndef FILA_SERVER_FRONTEND_SHARED_LEASES_LEASE_KEEPER_H_
 #define FILA_SERVER_FRONTEND_SHARED_LEASES_LEASE_KEEPER_H_
 
+#include <atomic>
 #include <condition_variable>
 #include <cstddef>
 #include <functional>
@@ -28,7 +29,7 @@ class LeaseKeeper : public std::enable_shared_from_this<LeaseKeeper> {
   struct Watcher {
     // As KeptLeases::SilenceOf. Must not call the keeper.
     std::function<absl::Duration()> silence;
-    // The stream has a free slot or an ended lease. Can come just after Close.
+    // The stream has a free slot or an ended lease, or the node is stranded. Can come just after Close.
     std::function<void()> changed;
   };
 
@@ -38,6 +39,12 @@ class LeaseKeeper : public std::enable_shared_from_this<LeaseKeeper> {
       : backend_(backend), request_timeout_(request_timeout) {}
   // Ends the renewals. Can be repeated.
   void Stop();
+
+  // Call this whenever the node's leader may have changed, and every second. Does not block.
+  void OnLeadershipChanged();
+  // Whether the node has been without a leader for longer than an election takes. Its streams must then end, even if
+  // the other nodes seem to be down: they may only be out of its reach, and would give its tasks to other workers.
+  bool stranded() const { return stranded_; }
 
   // These are as in KeptLeases.
   StreamId Open(const storage::v1::LeaseCommand& terms, const LeaseRefs& held, Watcher watcher);
@@ -56,12 +63,16 @@ class LeaseKeeper : public std::enable_shared_from_this<LeaseKeeper> {
   Backend* const backend_;
   const absl::Duration request_timeout_;
 
+  std::atomic<bool> stranded_ = false;
+
   std::mutex mutex_;  // guards the rest
   std::condition_variable woken_;
   KeptLeases leases_;
   absl::flat_hash_map<StreamId, Watcher> watchers_;
   absl::Time sleeps_until_ = absl::InfinitePast();
   absl::Time next_read_ = absl::InfinitePast();
+  absl::Time leaderless_since_ = absl::InfiniteFuture();
+  bool tell_all_ = false;  // that the node is stranded
   bool stopping_ = false;
   std::thread thread_;
 };
