@@ -38,6 +38,7 @@ measure $here/typescript.py
 measure $here/post_compare.py
 measure $here/memory.py
 measure $here/waiting.py
+measure $here/holding.py
 measure $here/failover.py
 measure $here/full_link.py
 exit "$failed"

@@ -31,8 +31,10 @@ from harness import TOP, Failed, Skipped, local_base_port, run
 GUIDES = ("tasks", "ordering", "retries", "queues", "rate-limits", "debounce", "workflows", "schedules", "history", "workers",
           "long-tasks", "cli", "recipes", "tracing")
 DOCUMENTS = ("README.md", "docs/tutorial.md", *(f"docs/guide/{name}.md" for name in GUIDES), "docs/clients/python.md",
-             "docs/clients/celery.md", "docs/clients/http.md", "docs/operate/settings-in-git.md", "docs/reference/grpcurl.md")
-OPTIONAL_TOOLS = {"docs/reference/grpcurl.md": ("grpcurl", "ghz"), "docs/clients/http.md": ("curl",)}
+             "docs/clients/celery.md", "docs/clients/grpc.md", "docs/clients/http.md", "docs/operate/settings-in-git.md",
+             "docs/reference/grpcurl.md")
+OPTIONAL_TOOLS = {"docs/reference/grpcurl.md": ("grpcurl", "ghz"), "docs/clients/grpc.md": ("grpcurl",),
+                  "docs/clients/http.md": ("curl",)}
 START_THEIR_OWN_CLUSTER = ("README.md", "docs/tutorial.md")
 SECONDS_MAX = 120  # ends a document that hangs
 PORT_SHOWN = 50051
