@@ -66,7 +66,7 @@ fila_test_packages=(
   "${fila_deb_packages[@]}" "${fila_release_packages[@]}"  # the download
   # The examples on generated stubs.
   ruby-grpc 'default-jdk-headless | openjdk-17-jdk-headless' protobuf-compiler-grpc-java-plugin libgrpc-java libprotobuf-java
-  libnetty-java libguava-java libperfmark-java libgoogle-gson-java libgeronimo-annotation-1.3-spec-java
+  libnetty-java libnetty-tcnative-java libguava-java libperfmark-java libgoogle-gson-java libgeronimo-annotation-1.3-spec-java
 )
 # Not every system has these, and their tests say so: Debian 13 lacks this formatter, and Ubuntu's Chromium is a snap.
 fila_format_packages=(clang-format-14)

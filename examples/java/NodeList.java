@@ -1,4 +1,5 @@
 // Resolves targets such as nodes:///node1:50051,node2:50052, because Java has no scheme for a list of addresses.
+import io.grpc.Attributes;
 import io.grpc.EquivalentAddressGroup;
 import io.grpc.NameResolver;
 import io.grpc.NameResolverProvider;
@@ -34,7 +35,9 @@ final class NodeList extends NameResolverProvider {
         List<EquivalentAddressGroup> addresses = new ArrayList<>();
         for (String node : nodes) {
           URI parts = URI.create("//" + node);
-          addresses.add(new EquivalentAddressGroup(new InetSocketAddress(parts.getHost(), parts.getPort())));
+          // With TLS, each node must have a certificate for its own name.
+          var name = Attributes.newBuilder().set(EquivalentAddressGroup.ATTR_AUTHORITY_OVERRIDE, node).build();
+          addresses.add(new EquivalentAddressGroup(new InetSocketAddress(parts.getHost(), parts.getPort()), name));
         }
         listener.onResult(ResolutionResult.newBuilder().setAddresses(addresses).build());
       }

@@ -58,7 +58,7 @@ def the_examples_use_exactly_the_settings_of_the_page():
     used = {name: int(value) if value.isdigit() else SERVICE_CONFIG for name, value in pairs}
     assert used == channel_arguments(), used
     java = (TOP / "examples/java/Connection.java").read_text()
-    used = set(re.findall(r"^ +(?:channel)?\.(\w+\(.*\));?$", java, re.M)) - {"usePlaintext()", "build()"}
+    used = set(re.findall(r"^ +(?:channel)?\.(\w+\(.*\));?$", java, re.M)) - {"build()"}
     assert used == set(settings("Java")), used
 
 
@@ -207,10 +207,16 @@ def an_idle_stream_passes_nginx(language):
         handles_a_new_task(node, worker)
 
 
-def gives_up_on_a_hopeless_call(language):
-    with example(language).worker(free_address()) as worker:
-        assert worker.exit_code(3 * PATIENCE_SECONDS) != 0
-        assert worker.errors().count("failed: ") > 1, "it tried again"
+def a_producer_gives_up_but_a_worker_does_not(language):
+    program = example(language)
+    with Cluster((1,)) as node, program.worker(free_address()) as worker:
+        node.fila("queue", "create", "examples", "--max-tasks", "1")
+        with program.producer(node.address(1), 2) as producer:
+            assert producer.exit_code(3 * PATIENCE_SECONDS) != 0
+            tries = producer.errors().count("failed: QUEUE_FULL")
+        assert tries > 1, "it tried again"
+        wait_until("the worker has tried more often", lambda: worker.errors().count("failed: ") > tries)
+        assert worker.process.poll() is None
 
 
 def the_longest_waits_last_directly_and_through_nginx():
@@ -245,7 +251,8 @@ TESTS = in_each_language(lives_through_the_leaders_death, works_with_one_address
     the_retry_rules_hold_for_hopeless_calls, the_health_check_can_find_the_leader,
     a_large_payload_needs_the_larger_response_size, a_long_stream_passes_nginx_with_the_settings_of_the_page)
 SLOW_TESTS = stubs(the_longest_waits_last_directly_and_through_nginx) | in_each_language(
-    an_idle_stream_stays_open_and_leaves_a_silent_node, an_idle_stream_passes_nginx, gives_up_on_a_hopeless_call)
+    an_idle_stream_stays_open_and_leaves_a_silent_node, an_idle_stream_passes_nginx,
+    a_producer_gives_up_but_a_worker_does_not)
 
 if __name__ == "__main__":
     patterns = [word for word in sys.argv[1:] if word != "--slow"]
