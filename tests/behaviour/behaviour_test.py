@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 """Runs every scenario with every client on real nodes, side by side.
 
-A test is named Behaviour/CLIENT.Scenario. The clients are fila, cpp, go, python (blocking), asyncio and typescript.
+A test is named Behaviour/CLIENT.Scenario. The clients are fila, cpp, go, python (blocking), asyncio and typescript, and
+the example workers ruby and java. Patterns choose those two only by name, as in 'ruby.*' or 'java.*Frozen*'.
 """
 
 import argparse
+import fnmatch
 import functools
 import importlib
 import pathlib
@@ -16,7 +18,7 @@ import traceback
 
 sys.path.append(f"{sys.path[0]}/..")
 
-import clients
+import examples
 import scenarios
 from harness import PROGRAMS, TOP, Failed, Skipped, output_of, run
 from stage import Stage
@@ -26,12 +28,12 @@ for module in sorted(pathlib.Path(__file__).parent.glob("*.py")):
         importlib.import_module(module.stem)
 
 BUILD_RELEASE = TOP / "tests/releases/build-release.sh"
-PREPARING = {client: threading.Lock() for client in clients.ALL}
+PREPARING = {client: threading.Lock() for client in scenarios.CLIENTS}
 
 
 @functools.cache
 def prepared(client, programs, folder):
-    return clients.ALL[client](programs, folder)
+    return scenarios.CLIENTS[client](programs, folder)
 
 
 def play(scenario, client, options, shared):
@@ -57,6 +59,23 @@ def round_of(test):
     return next((each.name for each in scenarios.ALL if each.heavy and test.endswith(f".{each.name}")), "")
 
 
+def pairs(options):
+    """Each scenario with each of its clients. The examples need a JDK or Ruby, and the nodes of this tree."""
+    def is_named(client, scenario):
+        name = f"{client}.{scenario.name}".lower()
+        return any(fnmatch.fnmatchcase(name, pattern.replace("_", "").lower())
+                   for pattern in options.patterns if pattern.startswith(f"{client}."))
+
+    left_out = examples.left_out(scenarios.ALL)
+    for scenario in scenarios.ALL:
+        for client in scenario.clients:
+            if client not in examples.ALL:
+                yield scenario, client
+            elif (client, scenario.name) not in left_out:
+                if is_named(client, scenario) if options.patterns else not options.release:
+                    yield scenario, client
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("patterns", nargs="*", help="run only these, such as 'go.*' or '*Frozen*'")
@@ -72,7 +91,7 @@ def main():
     with Stage(pathlib.Path(nodes or options.programs).absolute(), folder / "shared") as shared:
         shared.shared_node = shared.node()
         tests = {f"Behaviour/{client}.{scenario.name}": functools.partial(play, scenario, client, options, shared)
-                 for scenario in scenarios.ALL for client in scenario.clients}
+                 for scenario, client in pairs(options)}
         code = run(tests, jobs=1 if options.timed else options.jobs, patterns=options.patterns, round_of=round_of)
     if code == 0:
         shutil.rmtree(folder)

@@ -44,6 +44,11 @@ A handler logs "begins TASK_ID ATTEMPT", and does what the payload says:
   oversize             saves 1, and then one byte too much. Fails with the error of that
   progress PAYLOAD     reports 3 of 10 with the note "last words", and then at once does PAYLOAD
   until FILE PAYLOAD   waits until the file exists, without looking whether it should stop, and then does PAYLOAD
+
+The example workers know only some of these (examples.py), and two of their own:
+
+  spin SECONDS         computes for that time
+  garble               fails with a message of 9 MB that is not valid Unicode
 """
 
 import collections

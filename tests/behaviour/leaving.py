@@ -42,6 +42,12 @@ class Linked:
             if number in pair:
                 link.lead_to(None)
 
+    def silence(self, number):
+        """Its links lose everything, but don't break."""
+        for pair, link in self._links.items():
+            if number in pair:
+                link.fall_silent()
+
 
 def note_times(stage, busy, target):
     for who, seconds in zip(("producer", "worker"), busy.go_on()):
