@@ -16,8 +16,6 @@ import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
 import fila.v1.Queue.AckRequest;
 import fila.v1.Queue.AckResponse;
-import fila.v1.Queue.ConsumeRequest;
-import fila.v1.Queue.ConsumeResponse;
 import fila.v1.Queue.NackRequest;
 import fila.v1.QueueServiceGrpc;
 import io.grpc.ClientInterceptor;
@@ -30,18 +28,13 @@ import io.grpc.Status.Code;
 import io.grpc.StatusRuntimeException;
 import io.grpc.protobuf.StatusProto;
 import io.grpc.stub.MetadataUtils;
-import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.security.Security;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.function.Consumer;
 
 final class Connection {
   private static final Set<Code> OUTCOME_UNKNOWN =
@@ -76,6 +69,10 @@ final class Connection {
     return QueueServiceGrpc.newBlockingStub(channel).withInterceptors(withToken());
   }
 
+  QueueServiceGrpc.QueueServiceStub asyncStub() {
+    return QueueServiceGrpc.newStub(channel).withInterceptors(withToken());
+  }
+
   private static ClientInterceptor withToken() {
     var metadata = new Metadata();
     String token = Settings.token();
@@ -93,35 +90,6 @@ final class Connection {
     persisting(outage -> stub().withDeadlineAfter(SETTLE_SECONDS, SECONDS).nack(request.setQueue(Settings.QUEUE).build()));
   }
 
-  Stream consume(ConsumeRequest.Builder first) {
-    var stream = new Stream();
-    stream.write(first);
-    return stream;
-  }
-
-  // One Consume call. Any thread can write to it, even after its end.
-  final class Stream {
-    private final BlockingQueue<CompletableFuture<ConsumeResponse>> responses = new LinkedBlockingQueue<>();
-    private final StreamObserver<ConsumeRequest> requests =
-        QueueServiceGrpc.newStub(channel).withInterceptors(withToken()).consume(new StreamObserver<>() {
-          @Override public void onNext(ConsumeResponse response) { responses.add(CompletableFuture.completedFuture(response)); }
-          @Override public void onError(Throwable error) { responses.add(CompletableFuture.failedFuture(error)); }
-          @Override public void onCompleted() { responses.add(CompletableFuture.completedFuture(null)); }
-        });
-
-    synchronized void write(ConsumeRequest.Builder request) {
-      requests.onNext(request.build());
-    }
-
-    // Passes on the responses. Throws the stream's error, unless it ends with OK.
-    void forEach(Outage outage, Consumer<ConsumeResponse> action) throws ExecutionException, InterruptedException {
-      for (ConsumeResponse response; (response = responses.take().get()) != null; ) {
-        outage.failures = 0;
-        action.accept(response);
-      }
-    }
-  }
-
   // Cut, because a node refuses a huge request. Protobuf replaces what is not valid Unicode.
   static String stackTrace(Throwable error) {
     try {
@@ -137,6 +105,10 @@ final class Connection {
   static final class Outage {
     private int failures;
     private long began;
+
+    void over() {
+      failures = 0;
+    }
 
     double seconds() {
       return failures == 0 ? 0 : (System.nanoTime() - began) / 1e9;

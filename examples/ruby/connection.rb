@@ -142,31 +142,6 @@ def call(method, **fields)
   persisting { FILA.public_send(method, request, metadata: credentials, deadline: Time.now + 5) }
 end
 
-# One Consume call. Any thread can write to it, even after its end.
-class Stream
-  def initialize(**first)
-    @requests = Thread::Queue.new
-    write(**first)
-  end
-
-  def write(**fields)
-    @requests << Fila::V1::ConsumeRequest.new(**fields)
-  rescue ClosedQueueError
-    nil
-  end
-
-  # Opens the stream, and yields its responses. Raises its error, unless it ends with OK.
-  def each(outage)
-    requests = Enumerator.new { |stream| while (request = @requests.pop) do stream << request end }
-    FILA.consume(requests, metadata: credentials) do |response|
-      outage.over
-      yield response
-    end
-  ensure
-    @requests.close
-  end
-end
-
 # Protobuf refuses invalid UTF-8, and a node refuses a huge request.
 def utf8(text) = text.byteslice(0, 65536).force_encoding("UTF-8").scrub
 

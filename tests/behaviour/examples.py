@@ -35,8 +35,6 @@ LEFT_OUT = {
         AWorkerEndsWhenStuck*""",
     "they call only the addresses that they are given": """
         changing AdvertisedAddresses* ATokenStaysInItsTunnel*""",
-    "they leave a node only if it ends their stream, and one whose peers reset its links doesn't": """
-        AFormerLeaderIsLeftIfItIsCutOff""",
     "they read certificates only when they start": """
         CertificatesWork*""",
 }

@@ -61,7 +61,8 @@ def the_task_of_a_suspended_worker_comes_back(stage: Stage, client: Library) -> 
     queue.wait_for("long", "ACKED")
 
 
-@scenario(without=ONLY_EXAMPLES, killed=(Linked.kill, 12), frozen=(Linked.freeze, 30), cut_off=(Linked.silence, 20))
+@scenario(without=ONLY_EXAMPLES, killed=(Linked.kill, 12), frozen=(Linked.freeze, 30), cut_off=(Linked.silence, 20),
+          reset=(Linked.cut_off, 20))
 def a_long_task_runs_once_if_its_node_is(stage: Stage, client: Library, fault: Callable[[Linked, int], None],
                                          lease: int) -> None:
     """The worker has no free slot, and is stopping. At first it can reach only the leader."""
