@@ -48,7 +48,7 @@ class Log {
     result.mutable_enqueue()->set_index(index_ + 1);
     return Commit(command, result);
   }
-  std::string Lease(const std::string& task, uint64_t token, uint32_t attempt) {
+  std::string Lease(const std::string& task, uint64_t token, uint32_t attempt, uint32_t before_redrive = 0) {
     Command command;
     command.mutable_lease()->set_max_tasks(1);
     command.mutable_lease()->set_worker_id("w");
@@ -58,6 +58,7 @@ class Log {
     leased->set_task_id(task);
     leased->set_token(token);
     leased->set_attempt(attempt);
+    leased->set_attempts_since_redrive(attempt - before_redrive);
     leased->set_deadline_us(now_us_ + 100);
     return Commit(command, result);
   }
@@ -116,6 +117,7 @@ class Log {
     command.mutable_extend()->add_leases()->set_task_id("a");
     command.mutable_extend()->mutable_leases(0)->set_token(token);
     command.mutable_extend()->set_lease_duration_us(duration_us);
+    command.mutable_extend()->set_call(static_cast<uint32_t>(marker));
     Mark(marker, command.mutable_extend());
     CommandResult result;
     result.mutable_update()->add_updates()->set_status(storage::v1::LEASE_STATUS_OK);
@@ -180,7 +182,8 @@ TEST(QueueOracle, ATaskAtItsLimitIsNotLeasedAgainUntilItIsRedriven) {
   EXPECT_EQ(log.oracle().open_tasks(), 1U);
   EXPECT_EQ(log.Redrive(1, 0), "");
   EXPECT_EQ(log.oracle().dead_tasks(), 0U);
-  EXPECT_EQ(log.Lease("a", 4, 3), "");
+  EXPECT_THAT(log.Lease("a", 4, 3), ::testing::StartsWith("checker 9 "));
+  EXPECT_EQ(log.Lease("a", 4, 3, 2), "");
 }
 
 TEST(QueueOracle, ARedriveOnlyReturnsDeadLetters) {

@@ -611,6 +611,8 @@ void QueueOracle::OnLeased(const storage::v1::LeaseCommand& command, const stora
   Require(leased.token() > task.token, kTokens, name, " gets token ", leased.token(), " after ", task.token);
   Require(leased.attempt() == task.attempt + 1, kAttempts, name, " gets attempt ", leased.attempt(), " after ",
           task.attempt);
+  Require(leased.attempts_since_redrive() == leased.attempt() - task.attempts_forgiven, kTruth, name, " has had ",
+          leased.attempts_since_redrive(), " attempts since its redrive");
   Require(leased.snoozes() == task.snoozes, kTruth, name, " is delivered with ", leased.snoozes(), " snoozes");
   Require(leased.checkpoint() == task.checkpoint, kTruth, name, " is delivered with checkpoint ", leased.checkpoint());
   task.leased_us = now_.cluster_time_us;
@@ -636,6 +638,7 @@ void QueueOracle::OnLeased(const storage::v1::LeaseCommand& command, const stora
   task.extended.clear();
   CheckApart(&task);
   ++leases_;
+  TellWatcher(LeaseEvent::kGranted, task);
 }
 
 QueueOracle::Task* QueueOracle::FindLeased(const std::string& queue, const storage::v1::Lease& lease) {
@@ -691,6 +694,7 @@ void QueueOracle::OnAck(const storage::v1::AckCommand& command, const storage::v
     const storage::v1::Lease& lease = command.leases(i);
     if (!CheckUpdate(Update::kAck, command.queue(), lease, outcome, i)) continue;
     Task& task = tasks_[KeyOf(command.queue(), lease.task_id())];
+    TellWatcher(LeaseEvent::kSettled, task);
     if (task.state == Task::State::kDead) task.member = TakeBack(task.died_in);
     if (task.takes_late_ack && task.snoozed) ++task.attempt;
     Leave(&task.member, &Set::done);
@@ -740,6 +744,7 @@ void QueueOracle::OnNack(const storage::v1::NackCommand& command, const storage:
   for (int i = 0; i < command.leases_size(); ++i) {
     if (!CheckUpdate(Update::kNack, command.queue(), command.leases(i), outcome, i)) continue;
     Task& task = tasks_[KeyOf(command.queue(), command.leases(i).task_id())];
+    TellWatcher(LeaseEvent::kSettled, task);
     task.nacked.insert(task.token);
     task.takes_late_ack = apply_version_ >= queue::kApplyVersionOfLateAcks;
     task.snoozed = command.snooze();
@@ -766,7 +771,9 @@ void QueueOracle::OnExtend(const storage::v1::ExtendCommand& command, const stor
     Task& task = tasks_[KeyOf(command.queue(), command.leases(i).task_id())];
     if (std::find(task.extended.begin(), task.extended.end(), marker) == task.extended.end()) {
       SetDeadline(&task, command.lease_duration_us(), outcome.updates(i).deadline_us());
-      queue::KeepNewest(marker, queue::kExtensionsKeptMax, &task.extended);
+      TellWatcher(LeaseEvent::kExtended, task);
+      // A node's own renewals name no call, so every copy counts.
+      if (command.call() != 0) queue::KeepNewest(marker, queue::kExtensionsKeptMax, &task.extended);
       task.no_retry |= no_retry;
       KeepCheckpoint(command.leases(i), &task);
       AcquitIfAdvanced(&task);
@@ -830,6 +837,7 @@ void QueueOracle::OnRelease(const storage::v1::ReleaseCommand& command,
     Require(!repeat || status == storage::v1::LEASE_STATUS_ALREADY_DONE, kTruth, "the repeated release of task ",
             lease.task_id(), " gets status ", status);
     if (!current) continue;
+    TellWatcher(LeaseEvent::kReleased, *task);
     KeepCheckpoint(lease, task);
     if (command.by_holder() && apply_version_ >= queue::kApplyVersionOfKeptReleases) task->released.insert(task->token);
     const bool took_token = !task->resumes;

@@ -25,6 +25,7 @@
 #include "tests/simulation/base/violation.h"
 #include "tests/simulation/checks/history.h"
 #include "tests/simulation/oracle/group_model.h"
+#include "tests/simulation/oracle/lease_event.h"
 #include "tests/simulation/oracle/replay.h"
 
 namespace fila::sim {
@@ -42,6 +43,7 @@ class QueueOracle {
  public:
   // `results` are those of the first node that applied the entry.
   void Committed(const Entry& entry, const std::vector<storage::v1::CommandResult>& results);
+  void set_lease_watcher(LeaseWatcher watcher) { lease_watcher_ = std::move(watcher); }
   // How much of the cluster time until then a catch-up has skipped.
   int64_t SkippedUntil(int64_t time_us) const { return time_us >= catch_up_.to_us ? catch_up_.by_us : 0; }
 
@@ -501,6 +503,8 @@ class QueueOracle {
   // queue_oracle_attempt.cc
   static int64_t BackoffOf(const Task& task);
   bool IsLast(const Task& task, uint32_t attempt) const;
+  // Does nothing unless the task is leased.
+  void TellWatcher(LeaseEvent::Kind kind, const Task& task) const;
   // Ends an attempt without an ack.
   void EndAttempt(Task* task, int64_t ready_from_us, bool dies);
   // The same at the lease's deadline.
@@ -554,6 +558,7 @@ class QueueOracle {
   std::map<Ticket, Epoch> put_off_;  // dequeues whose newest command was put off
   uint64_t leased_bytes_ = 0;        // by the entry that is being checked
   Replay replay_;
+  LeaseWatcher lease_watcher_;
   int commands_done_ = 0;                      // of the entry that is being checked, including the current one
   std::vector<std::string> reports_to_check_;  // tasks whose progress that entry may have changed
   // Tasks that it has snoozed, or whose key it has used, each with the rule that a wrong view would break.

@@ -11,6 +11,12 @@ bool QueueOracle::IsLast(const Task& task, uint32_t attempt) const {
   return limit != 0 && attempt - task.attempts_forgiven >= limit;
 }
 
+void QueueOracle::TellWatcher(LeaseEvent::Kind kind, const Task& task) const {
+  if (!lease_watcher_ || task.state != Task::State::kLeased) return;
+  const Micros left = task.deadline_us - now_.cluster_time_us;
+  lease_watcher_({.kind = kind, .task_id = task.id, .token = task.token, .left = left});
+}
+
 int64_t QueueOracle::BackoffOf(const Task& task) {
   return queue::VariedDelay(queue::Backoff(0, 0, task.attempt - task.attempts_forgiven), task.token);
 }
@@ -24,6 +30,7 @@ void QueueOracle::EndAttempt(Task* task, int64_t ready_from_us, bool dies) {
 }
 
 void QueueOracle::EndInSilence(Task* task) {
+  TellWatcher(task->at_time_limit ? LeaseEvent::kTimedOut : LeaseEvent::kExpired, *task);
   if (apply_version_ < queue::kApplyVersionOfSuspects) return EndAttempt(task, 0, IsLast(*task, task->attempt));
   Queue& queue = queues_.at(task->queue);
   const bool may_be_innocent =

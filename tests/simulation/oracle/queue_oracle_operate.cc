@@ -88,6 +88,7 @@ bool QueueOracle::IsRepeat(KeptOutcomes* kept, const std::string& request_id, co
 }
 
 void QueueOracle::Remove(Task* task) {
+  TellWatcher(LeaseEvent::kCancelled, *task);
   SetState(task, Task::State::kEnded);
   task->known_until_us = KnownUntilUs(*task);
   --open_tasks_;
