@@ -10,7 +10,7 @@ target_link_libraries(fila_planted_replica PUBLIC fila_algorithms fila_planted_q
 
 # The simulator is a library, so that the scenarios run in the same world.
 add_library(fila_simulator STATIC
-  run.cc seeds.cc
+  run.cc seeds.cc stream_run.cc
   actors/clients.cc actors/disk_budget.cc actors/mistakes.cc actors/nemesis.cc actors/progress.cc actors/resizer.cc
   actors/restore.cc actors/workload.cc actors/workload_control.cc actors/workload_set.cc
   base/trace.cc
@@ -21,10 +21,11 @@ add_library(fila_simulator STATIC
   oracle/queue_oracle_replace.cc oracle/queue_oracle_resume.cc oracle/queue_oracle_room.cc
   oracle/queue_oracle_schedule.cc oracle/queue_oracle_set.cc oracle/queue_oracle_share.cc
   oracle/queue_oracle_members.cc oracle/queue_oracle_temporary.cc oracle/queue_oracle_turn.cc oracle/replay.cc
+  streams/stream_checks.cc streams/stream_host.cc streams/stream_worker.cc
   world/disk.cc world/narrow_links.cc world/network.cc world/node.cc world/node_disks.cc world/profile.cc world/site.cc
   world/world.cc)
-target_link_libraries(fila_simulator PUBLIC fila_planted_replica fila_journal fila_schedules fila_pacing)
+target_link_libraries(fila_simulator PUBLIC fila_planted_replica fila_journal fila_schedules fila_pacing fila_kept_leases)
 
 add_executable(simulation_tests main.cc history_test.cc protocol_checks_test.cc queue_oracle_test.cc
-               simulation_test.cc hold_check_test.cc starvation_test.cc disagreeing_disks_test.cc)
+               simulation_test.cc hold_check_test.cc starvation_test.cc disagreeing_disks_test.cc streams_test.cc)
 target_link_libraries(simulation_tests PRIVATE fila_simulator fila_allocator GTest::gmock GTest::gtest)

@@ -35,7 +35,11 @@ void DescribeFlags(CLI::App* app) {
   app->footer(BugList());
   CLI::Option* seed = app->add_option("--seed", flags.seed, "run only this seed, and no tests")->check(positive);
   app->add_flag("--trace", flags.trace, "print everything that happens")->needs(seed);
-  app->add_option("--planted_bug", flags.planted_bug, "plant one of the bugs below")->check(CheckBug)->needs(seed);
+  CLI::Option* streams = app->add_flag("--streams", flags.streams, "run it with streaming workers")->needs(seed);
+  app->add_option("--planted_bug", flags.planted_bug, "plant one of the bugs below")
+      ->check(CheckBug)
+      ->needs(seed)
+      ->excludes(streams);
   app->add_option("--seeds", flags.seeds, "how many seeds to run")
       ->check(positive)
       ->excludes(seed)
@@ -51,6 +55,7 @@ void DescribeFlags(CLI::App* app) {
 }
 
 Profile ProfileOf(uint64_t seed) {
+  if (flags().streams) return DrawStreamProfile(seed, flags().nodes);
   const NamedBug& bug = *FindBug(flags().planted_bug);
   if (bug.name.empty()) return DrawProfile(seed, flags().nodes);
   return ProfileFor(bug, seed, flags().nodes != 0 ? flags().nodes : bug.nodes);

@@ -13,6 +13,7 @@
 #include "tests/simulation/actors/resizer.h"
 #include "tests/simulation/actors/restore.h"
 #include "tests/simulation/actors/workload.h"
+#include "tests/simulation/stream_run.h"
 #include "tests/simulation/world/world.h"
 #include "tests/unit/server/queue/history_rows.h"
 
@@ -221,16 +222,15 @@ class Run {
   Micros followed_since_ = 0;
 };
 
-}  // namespace
-
-Outcome RunWorld(const Profile& profile, uint64_t seed, Trace::Mode mode) {
+template <typename Kind>
+Outcome RunAs(const Profile& profile, uint64_t seed, Trace::Mode mode) {
   SetInvariantHandler([](std::string_view file, int line, std::string_view condition, std::string_view why) {
     throw Violation("FILA_INVARIANT", absl::StrCat(std::string(condition), " (", std::string(why), ") in ",
                                                    std::string(file), ":", line));
   });
   Outcome outcome;
   Trace trace(mode);
-  Run run(profile, seed, &trace);
+  Kind run(profile, seed, &trace);
   try {
     run.Go();
     outcome.passed = true;
@@ -245,6 +245,12 @@ Outcome RunWorld(const Profile& profile, uint64_t seed, Trace::Mode mode) {
   outcome.last_lines = trace.last_lines();
   outcome.trace_hash = trace.hash();
   return outcome;
+}
+
+}  // namespace
+
+Outcome RunWorld(const Profile& profile, uint64_t seed, Trace::Mode mode) {
+  return profile.streams ? RunAs<StreamRun>(profile, seed, mode) : RunAs<Run>(profile, seed, mode);
 }
 
 }  // namespace fila::sim

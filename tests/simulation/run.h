@@ -37,6 +37,7 @@ struct Outcome {
   LogIndex entries = 0;
   std::vector<Configuration> configurations;  // that were committed, from the formation on
   std::set<std::string> mistakes;             // the kinds that the operator made
+  std::set<std::string> stream_cases;         // that StreamChecks met
   Micros longest_wait = 0;  // the longest time a working majority took to commit an entry, during faults
 };
 

@@ -20,6 +20,7 @@ struct Flags {
   bool keep_going = false;       // print each seed that fails instead of stopping at the first
   std::optional<uint64_t> seed;  // only this one
   bool trace = false;
+  bool streams = false;
   std::string planted_bug;
 };
 const Flags& flags();

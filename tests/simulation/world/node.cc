@@ -582,8 +582,13 @@ void Node::FinishApply() {
     store_->Flush();
     ReleaseJournal();
   }
+  TellLeaseNews(applied.hints.lease_news);
   Deliver(std::move(applied));
   if (running()) StartApply();
+}
+
+void Node::TellLeaseNews(std::span<const LeaseNews> news) const {
+  if (!news.empty() && world_->clients() != nullptr) world_->clients()->OnLeaseNews(*this, news);
 }
 
 void Node::Apply(const replica::ApplyEntry& entry, std::vector<queue::EntryResult>* results) {
@@ -706,6 +711,8 @@ void Node::Install(const replica::InstallState& install) {
   AfterInThisLife(world_->profile().disk.apply.Draw(&world_->random()), [this, install] {
     if (applying_ || !to_apply_.empty()) return Install(install);
     InstallCopied();
+    const LeaseNews gap{.kind = LeaseNews::kGap};
+    TellLeaseNews({&gap, 1});
     installing_ = false;
     differs_in_life_.reset();
     applied_handed_over_ = store_->machine().applied().index;

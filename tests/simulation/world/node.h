@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -222,6 +223,7 @@ class Node {
   void QueueApply(std::vector<replica::ApplyEntry> entries);
   void StartApply();
   void FinishApply();
+  void TellLeaseNews(std::span<const LeaseNews> news) const;
   void Apply(const replica::ApplyEntry& entry, std::vector<queue::EntryResult>* results);
   // A single reader answers one request at a time.
   void StartRead();

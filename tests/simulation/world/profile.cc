@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <type_traits>
+#include <utility>
 
 #include "absl/time/time.h"
 
@@ -475,6 +476,29 @@ Profile DrawProfile(uint64_t seed, size_t nodes) {
   if (profile.network.mode == LinkMode::kStream && random.Chance(0.2)) {
     profile.network.mbit = profile.clients.large_tasks > 0 ? 10'000 : random.Between(10, 100);
   }
+  return profile;
+}
+
+// The timing of kept leases can't be scaled, so nodes get their real timeouts, and faults last longer.
+Profile DrawStreamProfile(uint64_t seed, size_t nodes) {
+  Profile profile = DrawWithFixedVoters(seed, nodes);
+  Random random(~seed);
+  profile.streams = true;
+  profile.restore = profile.upgrade = false;
+  profile.clients = {};
+  profile.clock_drift = 0;  // a tenth is more than the half second that a healthy worker's silence leaves
+  const replica::Options drawn = std::exchange(profile.options, {});
+  profile.options.limits = drawn.limits;
+  profile.options.mutex_mode = drawn.mutex_mode;
+  profile.options.readmit_wiped = drawn.readmit_wiped;
+  profile.options.remember_interval = drawn.remember_interval;
+  profile.faults_until = 15 * kSecond;
+  profile.faults.interval = {100 * kMillisecond, random.Between(1, 3) * kSecond};
+  profile.faults.outage.high = random.Chance(0.5) ? 400 * kMillisecond : 4 * kSecond;
+  if (profile.no_call_may_fail) profile.faults.terminate = 0;
+  // Nothing heals a disk that is always slow, and the checks expect a calm cluster to commit well within a second.
+  profile.disk.sync.high = std::min(profile.disk.sync.high, 30 * kMillisecond);
+  profile.disk.stall_chance = 0;
   return profile;
 }
 

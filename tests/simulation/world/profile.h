@@ -169,6 +169,7 @@ struct Profile {
   bool no_call_may_fail = false;  // until the faults end; the only faults are handovers of leadership
   bool restore = false;           // the cluster starts from the snapshot of another one
   bool upgrade = false;           // some nodes begin with kFirstApplyVersion, and get the newest at a restart
+  bool streams = false;           // streaming workers take the place of `clients` (stream_run.h)
   Sabotage sabotage = Sabotage::kNone;
   double clock_drift = 0;  // monotonic clocks run at a rate of 1 +- this
   Micros wall_skew = kSecond;
@@ -178,6 +179,8 @@ struct Profile {
 
 // The profile of an ordinary seed. `nodes` form the cluster: 1, 3 or 5; 0 draws that too.
 Profile DrawProfile(uint64_t seed, size_t nodes);
+// The same kinds of faults for streaming workers, in a cluster whose voters stay the same.
+Profile DrawStreamProfile(uint64_t seed, size_t nodes);
 
 // A deliberate bug: a switch in the code under test, sabotage from outside, or bad settings.
 struct NamedBug {

@@ -6,10 +6,12 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "server/common/tasks/lease_news.h"
 #include "tests/simulation/base/random.h"
 #include "tests/simulation/base/scheduler.h"
 #include "tests/simulation/base/trace.h"
@@ -29,6 +31,8 @@ class ClientSide {
   virtual void OnReply(const Node& node, const replica::Reply& reply) = 0;
   // The process ended, so its open calls get no answer.
   virtual void OnProcessDown(NodeId node) = 0;
+  // Never empty. As in a real node, it comes before the answers to the same entries, and a gap comes alone.
+  virtual void OnLeaseNews(const Node& /*node*/, std::span<const LeaseNews> /*news*/) {}
 };
 
 // Not thread-safe. Worlds share nothing, so each can run in its own thread.
