@@ -7,6 +7,7 @@ set(MEMBERS members/changing_cluster.cc members/kills.cc members/load.cc members
   members/operator.cc members/operator_test.cc)
 add_executable(chaos_tests main.cc
   caller.cc chaos_test.cc clients.cc faults.cc fragile_cluster.cc ledger.cc links.cc outages.cc probe.cc promises.cc promises_test.cc
+  streamers.cc mix/stream_steps.cc
   mix/admin_steps.cc mix/audit.cc mix/cluster_steps.cc mix/coverage.cc mix/coverage_test.cc mix/http_client.cc mix/limit_steps.cc
   mix/mix.cc mix/reply.cc mix/story.cc mix/task_steps.cc mix/wire.cc mix/set_steps.cc mix/insight_steps.cc mix/group_steps.cc
   mix/replace_steps.cc mix/history_steps.cc mix/revoke_steps.cc jobs_test.cc ${MEMBERS})

@@ -10,7 +10,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/cpp/base/failure.h"
 #include "common/proto/proto_time.h"
 
 namespace fila::chaos {
@@ -24,26 +23,6 @@ constexpr double kRepeatedShare = 0.05;  // of the dequeues that brought tasks
 constexpr TaskNumber kLargeEach = 100;
 constexpr size_t kLargeBytes = 20'000;  // so large that the server stores the payload in a row of its own
 constexpr size_t kSmallBytesMax = 200;
-
-Answer AnswerOf(const client::Failure& failure) {
-  if (failure.status.code() == absl::StatusCode::kAlreadyExists) return Answer::kConflict;
-  return failure.maybe_done ? Answer::kUnknown : Answer::kRefused;
-}
-
-Answer AnswerOf(v1::AckStatus status) {
-  switch (status) {
-    case v1::ACK_STATUS_OK:
-      return Answer::kDone;
-    case v1::ACK_STATUS_ALREADY_DONE:
-      return Answer::kDoneBefore;
-    case v1::ACK_STATUS_STALE_LEASE:
-      return Answer::kStaleLease;
-    case v1::ACK_STATUS_NOT_FOUND:
-      return Answer::kNotFound;
-    default:
-      return Answer::kUnknown;
-  }
-}
 
 void TakeReceipt(const v1::Receipt& receipt, Call* call) {
   call->answer = receipt.duplicate() ? Answer::kDoneBefore : Answer::kDone;
@@ -67,6 +46,26 @@ std::string Text(const std::vector<v1::LeaseRef>& leases) {
 }
 
 }  // namespace
+
+Answer AnswerOf(const client::Failure& failure) {
+  if (failure.status.code() == absl::StatusCode::kAlreadyExists) return Answer::kConflict;
+  return failure.maybe_done ? Answer::kUnknown : Answer::kRefused;
+}
+
+Answer AnswerOf(v1::AckStatus status) {
+  switch (status) {
+    case v1::ACK_STATUS_OK:
+      return Answer::kDone;
+    case v1::ACK_STATUS_ALREADY_DONE:
+      return Answer::kDoneBefore;
+    case v1::ACK_STATUS_STALE_LEASE:
+      return Answer::kStaleLease;
+    case v1::ACK_STATUS_NOT_FOUND:
+      return Answer::kNotFound;
+    default:
+      return Answer::kUnknown;
+  }
+}
 
 bool Pause(const std::stop_token& stop, absl::Duration duration) {
   std::mutex mutex;
@@ -109,7 +108,7 @@ grpc::Status Caller::Send(const Call& call, Method<Request, Response> method, co
   context.set_wait_for_ready(true);
   context.set_deadline(std::chrono::system_clock::now() + absl::ToChronoMilliseconds(wait + kDeadline));
   response->Clear();
-  return (nodes_[static_cast<size_t>(call.node - 1)]->queue().*method)(&context, request, response);
+  return (stub(call.node).*method)(&context, request, response);
 }
 
 std::vector<Answer> Caller::Enqueue(const std::string& queue, const std::vector<TaskNumber>& tasks, Payload payload) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "client/cpp/base/failure.h"
 #include "fila/v1/queue.pb.h"
 #include "tests/chaos/ledger.h"
 #include "tests/chaos/promises.h"
@@ -20,6 +21,9 @@ namespace fila::chaos {
 
 // The duration of every lease, because the checks need them equal. Short, so that leases expire during faults.
 inline constexpr absl::Duration kLease = absl::Seconds(3);
+
+Answer AnswerOf(const client::Failure& failure);
+Answer AnswerOf(v1::AckStatus status);
 
 // Waits for `duration`. Returns false at once when `stop` is requested.
 bool Pause(const std::stop_token& stop, absl::Duration duration);
@@ -50,6 +54,10 @@ class Caller {
   void Nack(const std::string& queue, const std::vector<v1::LeaseRef>& leases, absl::Duration delay);
   void Extend(const std::string& queue, const std::vector<v1::LeaseRef>& leases);
 
+  // Picks a node and notes the time.
+  Call Begin(Kind kind, absl::Duration span = absl::ZeroDuration());
+  v1::QueueService::Stub& stub(int node) { return nodes_[static_cast<size_t>(node - 1)]->queue(); }
+
   sim::Random& random() { return random_; }
   Ledger& ledger() { return *ledger_; }
 
@@ -57,8 +65,6 @@ class Caller {
   template <typename Request, typename Response>
   using Method = grpc::Status (v1::QueueService::Stub::*)(grpc::ClientContext*, const Request&, Response*);
 
-  // Picks a node and notes the time.
-  Call Begin(Kind kind, absl::Duration span = absl::ZeroDuration());
   template <typename Request, typename Response>
   grpc::Status Send(const Call& call, Method<Request, Response> method, const Request& request, Response* response,
                     absl::Duration wait = absl::ZeroDuration());

@@ -19,6 +19,7 @@
 #include "tests/chaos/options.h"
 #include "tests/chaos/outages.h"
 #include "tests/chaos/probe.h"
+#include "tests/chaos/streamers.h"
 #include "tests/integration/process.h"
 
 namespace fila::chaos {
@@ -53,6 +54,7 @@ class ChaosRun {
   bool Begin() {
     if (!WaitUntilHealthy()) return false;
     clients_ = std::make_unique<Clients>(cluster_.nodes(), &ledger_, options().seed);
+    streamers_ = std::make_unique<Streamers>(cluster_.nodes(), &ledger_, options().seed);
     probe_ = std::make_unique<Probe>(cluster_.nodes(), &ledger_);
     mix_ = std::make_unique<Mix>(cluster_.nodes(), &ledger_, options().seed);
     return true;
@@ -87,12 +89,16 @@ class ChaosRun {
   void End(bool recovered) {
     if (recovered) {
       Say("finishing the mix");
+      streamers_->ExpectCalm();
       mix_->Finish();
+      EXPECT_TRUE(testing::WaitUntil(kRecoveryMax, [&] { return streamers_->HasKeptALease() || Interrupted(); }))
+          << "no task of a stream outlasts its first lease";
     } else {
       mix_->Stop();
     }
     probe_->Stop();
     clients_->Stop();
+    streamers_->Stop();
     const bool whole = Heal() && recovered;
     const bool drained = whole && DrainAll(cluster_.nodes(), &ledger_);
     EXPECT_TRUE(drained || !whole) << "the queues do not become empty";
@@ -104,7 +110,9 @@ class ChaosRun {
     }
     const std::string alarms = cluster_.AlarmsInLogs();
     if (!alarms.empty()) ledger_.Report({"no invariant breaks, and no sanitizer reports anything", alarms});
-    std::cout << "\n" << outages_.Table() << "\n" << ledger_.Summary() << mix_->Summary() << std::endl;
+    std::cout << "\n"
+              << outages_.Table() << "\n"
+              << ledger_.Summary() << streamers_->Summary() << mix_->Summary() << std::endl;
     for (const auto& [promise, times] : ledger_.broken()) ADD_FAILURE() << "broken " << times << " times: " << promise;
   }
 
@@ -160,6 +168,7 @@ class ChaosRun {
   Ledger ledger_;
   Outages outages_{options().faults};
   std::unique_ptr<Clients> clients_;
+  std::unique_ptr<Streamers> streamers_;
   std::unique_ptr<Probe> probe_;
   std::unique_ptr<Mix> mix_;
 };

@@ -81,9 +81,15 @@ class TaskStory {
                       : "an enqueue was refused as a conflict, but no other payload can have been accepted");
   }
 
+  // The lease cannot have begun before this time. A stream is often much older than its task.
+  absl::Time EarliestStart(const Call& lease) const {
+    if (!lease.streamed || enqueues_.empty()) return lease.start;
+    return std::max(lease.start, std::ranges::min(enqueues_, {}, &Call::start)->start);
+  }
+
   // The lease cannot expire before this time.
   absl::Time LiveUntil(const Call& lease) const {
-    absl::Time until = lease.start + lease.span;
+    absl::Time until = EarliestStart(lease) + lease.span;
     for (const Call* update : updates_) {
       const bool extends = update->kind == Kind::kExtend && update->answer == Answer::kDone;
       if (extends && update->token == lease.token) until = std::max(until, update->start + update->span);
@@ -148,6 +154,9 @@ class TaskStory {
           other != &update && EndsLease(*other) && Acted(*other) && other->token == update.token && !is_late_ack;
       Require(!over || other->end >= update.start, "only the current lease token is accepted",
               absl::StrCat(token, " was accepted after its lease had ended"));
+      const bool lost = other->kind == Kind::kRenewal && other->token == update.token && other->end < update.start;
+      Require(!lost || update.kind == Kind::kAck, "only an ended lease is reported as lost",
+              absl::StrCat(token, " was accepted after a stream had said that it was lost"));
     }
   }
 
@@ -198,7 +207,7 @@ class TaskStory {
   const std::vector<absl::Time>& restarts_;
   std::vector<const Call*> enqueues_;
   std::vector<const Call*> leases_;   // by token
-  std::vector<const Call*> updates_;  // acks, nacks and extensions
+  std::vector<const Call*> updates_;  // acks, nacks, extensions and renewals
   std::vector<Violation> violations_;
 };
 
@@ -214,6 +223,7 @@ std::string Arguments(const Call& call) {
       return absl::StrCat(" token=", call.token, " delay=", absl::FormatDuration(call.span));
     case Kind::kAck:
     case Kind::kExtend:
+    case Kind::kRenewal:
       return absl::StrCat(" token=", call.token);
   }
   return "";
@@ -222,7 +232,7 @@ std::string Arguments(const Call& call) {
 }  // namespace
 
 std::string Gist(const Call& call) {
-  static constexpr const char* kKinds[] = {"enqueue", "dequeue", "ack", "nack", "extend"};
+  static constexpr const char* kKinds[] = {"enqueue", "dequeue", "ack", "nack", "extend", "renewal"};
   static constexpr const char* kAnswers[] = {"outcome unknown",     "refused, nothing done", "done",     "done before",
                                              "conflicting payload", "STALE_LEASE",           "NOT_FOUND"};
   return absl::StrCat(kKinds[static_cast<int>(call.kind)], " ", kAnswers[static_cast<int>(call.answer)]);

@@ -14,7 +14,8 @@
 
 namespace fila::chaos {
 
-enum class Kind : uint8_t { kEnqueue, kDequeue, kAck, kNack, kExtend };
+// kRenewal: by a node, for a stream. A client only hears of one that fails: the stream says that the lease is lost.
+enum class Kind : uint8_t { kEnqueue, kDequeue, kAck, kNack, kExtend, kRenewal };
 
 // What a client learns about the task from a call.
 enum class Answer : uint8_t {
@@ -32,16 +33,17 @@ struct Call {
   Kind kind = Kind::kEnqueue;
   Answer answer = Answer::kUnknown;
   int client = 0;
-  int node = 0;          // the node called; 0: the client library chose it
-  absl::Time start;      // of a dequeue that was repeated: of the first try
-  absl::Time end;        // when the answer came
-  uint64_t content = 0;  // enqueue, dequeue: a hash of queue and payload
-  Epoch epoch;           // enqueue: the receipt's
-  LogIndex index = 0;    // enqueue: the receipt's
-  uint64_t token = 0;    // all but enqueue
-  uint32_t attempt = 0;  // dequeue
-  uint64_t request = 0;  // dequeue: the client's number for it; repeats have the same
-  absl::Duration span;   // dequeue, extend: for how long the lease lasts; nack: the delay
+  int node = 0;           // the node called; 0: the client library chose it
+  absl::Time start;       // of a dequeue that was repeated: of the first try
+  absl::Time end;         // when the answer came
+  uint64_t content = 0;   // enqueue, dequeue: a hash of queue and payload
+  Epoch epoch;            // enqueue: the receipt's
+  LogIndex index = 0;     // enqueue: the receipt's
+  uint64_t token = 0;     // all but enqueue
+  uint32_t attempt = 0;   // dequeue
+  uint64_t request = 0;   // dequeue: the client's number for it; repeats have the same
+  absl::Duration span;    // dequeue, extend: for how long the lease lasts; nack: the delay
+  bool streamed = false;  // dequeue: the task came on a stream, which was opened at `start`
 };
 
 // "ack STALE_LEASE", and the whole call on one line.

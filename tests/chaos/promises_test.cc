@@ -87,6 +87,42 @@ TEST(Promises, AGoodHistoryPasses) {
   EXPECT_THAT(story.Broken(), IsEmpty());
 }
 
+TEST(Promises, AStreamsLeaseCanLastLongOrBeLostAndAckedLate) {
+  Story story;
+  story.Enqueue(1);
+  story.Lease(7, 1).streamed = true;
+  story.Wait(4 * kLeaseTime);
+  story.Update(Kind::kNack, 7);
+  story.Lease(9, 2).streamed = true;
+  story.Wait(kLeaseTime);
+  story.Update(Kind::kRenewal, 9, Answer::kStaleLease);
+  story.Update(Kind::kAck, 9);
+  EXPECT_THAT(story.Broken(), IsEmpty());
+}
+
+TEST(Promises, AnOldStreamsLeaseLastsFromTheEnqueue) {
+  Story story;
+  story.Enqueue(1);
+  Call& lease = story.Lease(7, 1);
+  lease.streamed = true;
+  lease.start -= 4 * kLeaseTime;
+  story.Update(Kind::kRenewal, 7, Answer::kStaleLease);
+  story.Lease(9, 2);
+  story.Update(Kind::kAck, 9);
+  EXPECT_THAT(story.Broken(),
+              ElementsAre("leases of a task never overlap", "only an ended lease is answered STALE_LEASE"));
+}
+
+TEST(Promises, ALostLeaseTakesNoNack) {
+  Story story;
+  story.Enqueue(1);
+  story.Lease(7, 1).streamed = true;
+  story.Wait(2 * kLeaseTime);
+  story.Update(Kind::kRenewal, 7, Answer::kStaleLease);
+  story.Update(Kind::kNack, 7);
+  EXPECT_THAT(story.Broken(Drain::kNotDone), ElementsAre("only an ended lease is reported as lost"));
+}
+
 TEST(Promises, AnUnknownOutcomeExcusesEitherWay) {
   Story never;
   never.Enqueue(0, Answer::kUnknown);

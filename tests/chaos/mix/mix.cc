@@ -27,7 +27,7 @@ Mix::Mix(const testing::Cluster& cluster, Ledger* ledger, uint64_t seed) : ledge
                             .port = cluster.port(id)});
   }
   Start({TaskSteps(), LimitSteps(), AdminSteps(), SetSteps(), InsightSteps(), GroupSteps(), ReplaceSteps(),
-         HistorySteps(), RevokeSteps()},
+         HistorySteps(), RevokeSteps(), StreamSteps()},
         kStoryThreads, kBetweenStories);
   Start({HeavySteps()}, 1, kBetweenHeavyStories);
   Start({ClusterSteps()}, 1, kBetweenStories);

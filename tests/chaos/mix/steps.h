@@ -29,6 +29,7 @@ std::vector<Step> GroupSteps();
 std::vector<Step> ReplaceSteps();
 std::vector<Step> HistorySteps();
 std::vector<Step> RevokeSteps();
+std::vector<Step> StreamSteps();
 // These move many megabytes, so they run less often.
 std::vector<Step> HeavySteps();
 std::vector<Step> ClusterSteps();

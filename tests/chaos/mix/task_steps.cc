@@ -108,12 +108,14 @@ void TheLifeOfALease(Story& s) {
   ExpectCounts(s, "0 0 1 0");
   s.Call("WaitTask", "task_id: 'a'").Is("end", "TASK_END_UNSPECIFIED");
   s.Call("RunTasks", "selection { task_ids: 'a' }").Is("started", "1");
-  s.Call("Nack", Take(s).Is("tasks.attempt", "2").Leases() + "reject: true reason: 'bad'").Is("results.dead", "true");
+  s.Call("Nack",
+         Take(s).Is("tasks.attempt tasks.attempts_since_redrive", "2 2").Leases() + "reject: true reason: 'bad'")
+      .Is("results.dead", "true");
   s.Call("WaitTask", "task_id: 'a'").Is("end reason", "TASK_END_DEAD bad");
   s.Call("GetTask", "task_id: 'a'").Is("attempts.reason attempts.worker_id", "busy bad w w");
   s.Call("ListTasks", "filter { states: TASK_STATE_DEAD }").Is("tasks.task.task_id", "a");
   s.Call("RedriveTasks", "max_tasks: 1000").Is("redriven dead", "1 0");
-  s.Call("Ack", absl::StrReplaceAll(Take(s).Is("tasks.attempt", "3").Leases(),
+  s.Call("Ack", absl::StrReplaceAll(Take(s).Is("tasks.attempt tasks.attempts_since_redrive", "3 1").Leases(),
                                     {{"{", "{ result: 'at last' result_problem: 'cut'"}}))
       .Settled("results.status", 1);
   s.Call("GetTask", "task_id: 'a'").Is("task.state result result_problem", "TASK_STATE_ACKED at last cut");
