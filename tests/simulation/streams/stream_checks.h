@@ -6,7 +6,7 @@
 //   succeeded since.
 // - A lease is reported as ended at most once, never while it is live, and as cancelled or timed out only if it was.
 // - A node renews nothing for a closed stream, nothing that was settled on the stream, and nothing that would then
-//   outlast its worker's last sign of life by more than two lease times or 12 s.
+//   outlast its worker's last sign of life by more than two lease times or 13 s.
 // - A lease does not expire, unless one of these happened since it was last extended: its worker was silent for more
 //   than 9.5 s, its node was paused, or a renewal of it failed or took more than 200 ms. It is also excused if a
 //   stalled log or a jump of cluster time made it shorter, or if it reached the stream too late for a renewal.
@@ -15,7 +15,7 @@
 // renewal and its doubt.
 // - A task that is settled takes up no slot, and a stream with a free slot asks for tasks.
 // - The worker learns of each lease that ends before it is settled. The reason is exact unless news was missed.
-// - The lease of a silent worker ends within two lease times or 12 s, and that of a closed stream within one.
+// - The lease of a silent worker ends within two lease times or 13 s, and that of a closed stream within one.
 #ifndef FILA_TESTS_SIMULATION_STREAMS_STREAM_CHECKS_H_
 #define FILA_TESTS_SIMULATION_STREAMS_STREAM_CHECKS_H_
 

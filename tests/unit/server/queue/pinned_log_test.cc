@@ -30,17 +30,17 @@ struct Pin {
 // 0.4.0. Never change those. `rest` binds no other node, so you can update it, and the pins without a release.
 // The first release had another format, so version 2 is pinned as the later ones apply it (first_release.h).
 constexpr Pin kPins[] = {
-    {1, 0xfe218c684b6b8f5a, 0xf6609b2170e74ebb, 0x7990b51680c6c50d, 0x8e3bf45a96048347},  // 0.1.0
-    {2, 0x3663218ea8301c7e, 0x9e365475fdecf968, 0x35493caf2f375e9b, 0x48b9c14140366566},  // 0.2.0
-    {3, 0x876479d5fb6c2f6b, 0x841a68398e15e855, 0xe6b39efc56db9bee, 0xae42824a92a31f1b},  // 0.1.0
-    {4, 0x6afcae67f6187bc1, 0xc026aabfd6b4fdc4, 0x8a90e7a2fa76733c, 0x103c011e637aadbc},  // 0.1.0
-    {5, 0x95d9c770b2d34b0a, 0x482c85af981c295e, 0xb826cbbeee2a7b4c, 0xbca1383f17a1b56a},  // 0.2.0
-    {6, 0xd5731777e6e76295, 0x125d29daec5ef7a3, 0x896178248d6dd2e7, 0xadf845c48c9c7a8c},  // 0.3.0
-    {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 0.4.0
-    {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 0.5.0
-    {9, 0x8c2bf3018a8aa72f, 0xe8fb0b13f9a8af37, 0xc9c7d410e257772b, 0xb91f578ef067eed9},  // 0.6.0
-    {10, 0x10042664a164816a, 0xcdedd08ef0864cac, 0x9f0401a90a67cef1, 0x553fade9a14a71c3},
-    {0, 0x436bfbb154ee81ed, 0x12d5eb3c68a41636, 0x6aef502ddf197e68, 0xc49174245c0cd049},
+    {1, 0xfe218c684b6b8f5a, 0xf6609b2170e74ebb, 0x7990b51680c6c50d, 0x9553f52acf902e50},  // 0.1.0
+    {2, 0x3663218ea8301c7e, 0x9e365475fdecf968, 0x35493caf2f375e9b, 0xa2b4cd7c45768bdf},  // 0.2.0
+    {3, 0x876479d5fb6c2f6b, 0x841a68398e15e855, 0xe6b39efc56db9bee, 0xa870393f1ca97a39},  // 0.1.0
+    {4, 0x6afcae67f6187bc1, 0xc026aabfd6b4fdc4, 0x8a90e7a2fa76733c, 0x7514c21f526a549f},  // 0.1.0
+    {5, 0x95d9c770b2d34b0a, 0x482c85af981c295e, 0xb826cbbeee2a7b4c, 0x079d8b58796d235e},  // 0.2.0
+    {6, 0xd5731777e6e76295, 0x125d29daec5ef7a3, 0x896178248d6dd2e7, 0x0feaff9b2148b8d1},  // 0.3.0
+    {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0xf4fe8424ccee45f0},  // 0.4.0
+    {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0xa0d21ccdfeb32159},  // 0.5.0
+    {9, 0x8c2bf3018a8aa72f, 0xe8fb0b13f9a8af37, 0xc9c7d410e257772b, 0xd2497d25db0b7eea},  // 0.6.0
+    {10, 0x10042664a164816a, 0xcbfdaa92489fb7d0, 0x9f0401a90a67cef1, 0x7b130e3022c28f82},
+    {0, 0x436bfbb154ee81ed, 0xb36452c42de2d2f8, 0x6aef502ddf197e68, 0x63b3e88e329ac2e6},
 };
 static_assert(std::size(kPins) == kApplyVersion + 1, "each apply version needs a pin");
 
