@@ -3037,7 +3037,8 @@ type ConsumeStart struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty means "default".
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// The name of the worker, up to 128 bytes without control characters. Shown in GetTask.
+	// The name of the worker, up to 128 bytes without control characters. Shown in GetTask. With concurrency, the node
+	// makes one up if it is empty.
 	WorkerId string `protobuf:"bytes,2,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	// How long each lease lasts: 1 s-12 h. 0 or absent means the queue's lease_duration or, if it has none, the node's
 	// lease_default (30 s).
@@ -3290,8 +3291,8 @@ func (*ConsumeRequest_Nack) isConsumeRequest_Update() {}
 
 func (*ConsumeRequest_Extend) isConsumeRequest_Update() {}
 
-// A task that you should stop working on. Nack it then, to free its slot; that changes nothing else. If the work got
-// done all the same, ack it.
+// A task that you should stop working on. Once you have stopped, send a Nack: it gets ACK_STATUS_STALE_LEASE, but frees
+// the slot. If the work got done all the same, send an Ack instead.
 type EndedLease struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The task.

@@ -23,7 +23,7 @@ BUSY_WORKER = """
 import ctypes, sys, grpc
 from fila.v1 import queue_pb2 as api, queue_pb2_grpc
 stub = queue_pb2_grpc.QueueServiceStub(grpc.insecure_channel(sys.argv[1], [("grpc.enable_http_proxy", 0)]))
-for response in stub.Consume(iter([api.ConsumeRequest(start={"queue": "q", "concurrency": 1})])):
+for response in stub.Consume(iter([api.ConsumeRequest(start={"queue": "q", "concurrency": int(sys.argv[2])})])):
     print(response.tasks[0].task_id, flush=True)
     ctypes.PyDLL(None).sleep(600)  # holds the interpreter's lock
 """
@@ -79,10 +79,10 @@ class Slots(unittest.TestCase):
     def stream(self, node=1, **options):
         return self.enterContext(Stream(self.cluster.address(node), **options))
 
-    def busy_worker(self):
+    def busy_worker(self, concurrency=1):
         worker = self.enterContext(subprocess.Popen(
-            [sys.executable, "-c", BUSY_WORKER, self.cluster.address(1)], stdout=subprocess.PIPE, text=True,
-            env={"PYTHONPATH": TOP / "client/python"}))
+            [sys.executable, "-c", BUSY_WORKER, self.cluster.address(1), str(concurrency)], stdout=subprocess.PIPE,
+            text=True, env={"PYTHONPATH": TOP / "client/python"}))
         self.addCleanup(worker.kill)
         self.assertEqual(worker.stdout.readline(), "a\n")
         return worker
@@ -182,6 +182,10 @@ class Slots(unittest.TestCase):
         for node in 2, 3:
             self.cluster.kill(node)
         self.assertEqual(stream.next(), grpc.StatusCode.UNAVAILABLE)
+        with grpc.insecure_channel(self.cluster.address(1), OWN_CONNECTION) as channel:
+            first = api.ConsumeRequest(start={"concurrency": 1}, ack={})
+            with self.assertRaisesRegex(grpc.RpcError, "UNAVAILABLE", msg="an answer would say that the stream works"):
+                next(queue_pb2_grpc.QueueServiceStub(channel).Consume(iter([first])))
         self.cluster.start(2)
         self.cluster.wait_ready(1, 2)
         stream = self.stream(held=[task])
@@ -192,15 +196,23 @@ class Slots(unittest.TestCase):
         self.begin(ids=(1,))
         worker = self.busy_worker()
         self.outlast("a", 16)
+        [listed] = self.cluster.json("worker", "list")
+        self.assertLess(float(listed["last_heard"].removesuffix("s")), 15)
         worker.kill()
         self.assertEqual(self.stream().next().attempt, 2)
 
-    def test_the_task_of_a_frozen_worker_comes_back_before_its_connection_is_closed(self):
+    def test_a_frozen_worker_loses_its_task_and_gets_no_other_although_its_connection_is_open(self):
         self.begin(ids=(1,))
-        worker = self.busy_worker()
+        worker = self.busy_worker(concurrency=3)
         freeze(worker.pid)
+        wait_until("the lease has ended", lambda: self.task("a")["state"] == "TASK_STATE_READY")
+        self.cluster.fila("enqueue", "--queue", "q", "--task-id", "b", "x")
         self.assertEqual(self.stream().next().attempt, 2)
         self.assertEqual(self.cluster.metric(1, "fila_open_streams"), 2)
+        self.assertEqual((self.task("b")["state"], self.task("b")["attempt"]), ("TASK_STATE_READY", 0))
+        self.assertEqual(len({each["worker_id"] for each in self.cluster.json("worker", "list")}), 2)
+        worker.send_signal(signal.SIGCONT)
+        wait_until("its free slots are filled again", lambda: self.task("b")["state"] == "TASK_STATE_LEASED")
 
     def test_a_delivery_counts_its_attempts_since_the_last_redrive(self):
         self.begin("--max-attempts", "1", ids=(1,))

@@ -1,8 +1,11 @@
 #include "server/frontend/grpc/queue/consume_call.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "common/base/uuid.h"
 #include "common/text/cut_text.h"
 #include "server/frontend/grpc/queue/worker_calls.h"
 #include "server/frontend/shared/requests/bounds.h"
@@ -16,7 +19,8 @@ constexpr uint64_t kCreditMax = 10'000;  // queue.proto
 // It stops reading at this many unanswered updates or leases in them.
 constexpr size_t kUpdatesMax = 1024;
 constexpr size_t kUpdatedLeasesMax = 4000;
-constexpr auto kPauseAfterFailedLease = std::chrono::milliseconds(250);
+// For a stream with slots, while the node is overloaded or the worker is silent.
+constexpr auto kLeasingPause = std::chrono::milliseconds(250);
 
 size_t LeasesOf(const v1::ConsumeRequest& update) {
   // Only one of them is set.
@@ -95,6 +99,10 @@ Refusal ConsumeCall::TakeStart() {
   v1::DequeueRequest request;
   request.set_queue(in_.start().queue());
   request.set_worker_id(in_.start().worker_id());
+  // Workers without a name count as one, so a suspect that must run alone would hold up all of them.
+  if (request.worker_id().empty() && in_.start().concurrency() > 0) {
+    request.set_worker_id(absl::StrCat("stream-", absl::Hex(RandomNumber())));
+  }
   if (in_.start().has_lease_duration()) *request.mutable_lease_duration() = in_.start().lease_duration();
   DequeuePlan plan;
   if (Refusal refusal = PlanDequeue(request, gate_.settings(), &plan)) return refusal;
@@ -112,11 +120,16 @@ Refusal ConsumeCall::OpenSlots() {
   if (in_.start().concurrency() == 0) return std::nullopt;
   LeaseKeeper* keeper = nullptr;
   if (Refusal refusal = gate_.Admit(lease_.queue(), &keeper)) return refusal;
-  const auto changed = [weak = weak_from_this()] {
-    if (const std::shared_ptr<ConsumeCall> self = weak.lock()) self->Advance();
+  if (keeper->stranded()) return FromCallEnd(CallEnd::kNoLeader);
+  const auto calling = [this](void (ConsumeCall::*method)()) {
+    return [weak = weak_from_this(), method] {
+      if (const std::shared_ptr<ConsumeCall> self = weak.lock()) std::invoke(method, self);
+    };
   };
   slots_.emplace(keeper, in_.start(), lease_,
-                 LeaseKeeper::Watcher{.silence = gate_.SilenceMeter(), .changed = changed});
+                 LeaseKeeper::Watcher{.silence = gate_.SilenceMeter(),
+                                      .changed = calling(&ConsumeCall::Advance),
+                                      .renewed = calling(&ConsumeCall::OnRenewed)});
   return std::nullopt;
 }
 
@@ -227,9 +240,12 @@ uint64_t ConsumeCall::Wanted() const {
   return slots_ ? slots_->free() : credit_;
 }
 
-bool ConsumeCall::WantsTasks() const { return !ending_ && !leasing_ && tasks_.tasks().empty() && Wanted() > 0; }
+bool ConsumeCall::WantsTasks() const {
+  return !ending_ && !leasing_ && !paused_ && tasks_.tasks().empty() && Wanted() > 0;
+}
 
 void ConsumeCall::Lease() {
+  if (slots_ && slots_->is_silent()) return PauseLeasing();
   const absl::Duration until_deadline = UntilDeadline(*context_);
   if (until_deadline < 2 * kWaitMargin) return;  // the call is about to end
   const absl::Duration wait = std::min(until_deadline - kWaitMargin, kWaitMax);
@@ -261,7 +277,7 @@ void ConsumeCall::OnLeased(CallOutcome&& outcome, connections::Share share) {
     if (outcome.end == CallEnd::kDone) {
       AddTasks(std::move(*outcome.result.mutable_lease()));
     } else if (slots_ && (outcome.end == CallEnd::kOverloaded || outcome.end == CallEnd::kUnknown)) {
-      LeaseAfterPause();  // ending the stream would put the leases that it has at risk
+      PauseLeasing();  // ending the stream would put the leases that it has at risk
     } else if (!ending_ && !no_more_tasks_) {
       End(ToGrpcStatus(FromCallEnd(outcome.end)));
     }
@@ -269,10 +285,24 @@ void ConsumeCall::OnLeased(CallOutcome&& outcome, connections::Share share) {
   Advance();
 }
 
-void ConsumeCall::LeaseAfterPause() {
-  leasing_ = true;
-  gate_.replier().PostAt(std::chrono::steady_clock::now() + kPauseAfterFailedLease,
-                         [self = shared_from_this()] { self->OnLeased({}, nullptr); });  // as if no task was ready
+void ConsumeCall::PauseLeasing() {
+  paused_ = true;
+  gate_.replier().PostAt(std::chrono::steady_clock::now() + kLeasingPause,
+                         [self = shared_from_this()] { self->OnPauseOver(); });
+}
+
+void ConsumeCall::OnPauseOver() {
+  {
+    std::lock_guard lock(mutex_);
+    paused_ = false;
+  }
+  Advance();
+}
+
+// A worker that is busy sends nothing but the answers to pings.
+void ConsumeCall::OnRenewed() {
+  std::lock_guard lock(mutex_);
+  if (slots_ && !slots_->is_silent()) visit_.Hear();
 }
 
 void ConsumeCall::AddTasks(storage::v1::LeaseOutcome&& outcome) {
@@ -281,7 +311,7 @@ void ConsumeCall::AddTasks(storage::v1::LeaseOutcome&& outcome) {
     lease.set_task_id(task.task_id());
     lease.set_token(task.token());
   }
-  if (ending_ || no_more_tasks_) return ReturnUnbegun();
+  if (ending_ || no_more_tasks_ || (slots_ && slots_->is_silent())) return ReturnUnbegun();
   if (slots_) slots_->Fill(outcome);
   v1::DequeueResponse tasks;
   FillDequeue(lease_.queue(), std::move(outcome), &tasks);

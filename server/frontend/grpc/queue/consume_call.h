@@ -59,7 +59,9 @@ class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1::C
   bool WantsTasks() const;
   void Lease();
   void OnLeased(CallOutcome&& outcome, connections::Share share);
-  void LeaseAfterPause();
+  void PauseLeasing();
+  void OnPauseOver();
+  void OnRenewed();
   void AddTasks(storage::v1::LeaseOutcome&& outcome);
 
   // Ends the call with `status` once the caller has the answers to its updates. The caller holds the mutex.
@@ -101,6 +103,7 @@ class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1::C
   bool no_more_tasks_ = false;
 
   bool leasing_ = false;
+  bool paused_ = false;
   std::weak_ptr<PacedDequeue> dequeue_;     // while leasing_
   v1::ConsumeResponse tasks_;               // tasks to send next
   connections::Share tasks_share_;          // of those

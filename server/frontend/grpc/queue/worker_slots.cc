@@ -35,6 +35,7 @@ WorkerSlots::WorkerSlots(LeaseKeeper* keeper, const v1::ConsumeStart& start, con
                          LeaseKeeper::Watcher watcher)
     : keeper_(keeper),
       concurrency_(start.concurrency()),
+      silence_(watcher.silence),
       stream_(keeper->Open(terms, start.held(), std::move(watcher))) {}
 
 uint64_t WorkerSlots::free() const {

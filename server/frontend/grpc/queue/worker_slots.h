@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 
 #include "fila/v1/queue.pb.h"
 #include "server/frontend/shared/leases/lease_keeper.h"
@@ -30,6 +31,8 @@ class WorkerSlots {
   // Whether the worker has settled all its tasks, and knows of all that have ended.
   bool empty() { return keeper_->SlotsTaken(stream_) == 0 && !HasEnded(); }
 
+  // Whether the answer to a ping is overdue. Such a worker reads nothing, and each task would cost an attempt there.
+  bool is_silent() const { return silence_() > kPingAfter + absl::Milliseconds(1'500); }
   bool stranded() const { return keeper_->stranded(); }
 
   void Fill(const storage::v1::LeaseOutcome& leased) { keeper_->Keep(stream_, leased); }
@@ -42,6 +45,7 @@ class WorkerSlots {
 
   LeaseKeeper* const keeper_;
   const uint64_t concurrency_;
+  const std::function<absl::Duration()> silence_;
   const LeaseKeeper::StreamId stream_;
   std::deque<v1::EndedLease> ended_;  // not told yet
 };

@@ -114,7 +114,8 @@ void KeptLeases::End(Key key, v1::LeaseEnd reason) {
   ended.set_reason(reason);
   changed_.insert(key.stream);
   // If the worker has settled it unheard, nothing would ever free its slot.
-  lease.heard_all ? SetDue(key, absl::InfiniteFuture()) : Forget(key);
+  if (!lease.heard_all) return Forget(key);
+  SetDue(key, absl::InfiniteFuture());
 }
 
 void KeptLeases::OnNews(std::span<const LeaseNews> news, absl::Time now) {

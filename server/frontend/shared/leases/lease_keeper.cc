@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/container/flat_hash_set.h"
 #include "server/frontend/shared/workers/worker_registry.h"
 
 namespace fila::api {
@@ -105,20 +106,31 @@ void LeaseKeeper::Run() {
   while (!stopping_) {
     std::vector<KeptLeases::Renewal> renewals =
         leases_.Renew(SteadyTime(), [this](StreamId stream) { return watchers_.at(stream).silence(); });
-    std::vector<std::function<void()>> changed;
-    for (const StreamId stream : leases_.TakeChanged()) changed.push_back(watchers_.at(stream).changed);
-    if (std::exchange(tell_all_, false)) {
-      for (const auto& [stream, watcher] : watchers_) changed.push_back(watcher.changed);
-    }
+    const std::vector<std::function<void()>> callbacks = TakeCallbacks(renewals);
     lock.unlock();
     for (KeptLeases::Renewal& renewal : renewals) Submit(std::move(renewal));
-    for (const std::function<void()>& tell : changed) tell();
+    for (const std::function<void()>& tell : callbacks) tell();
     lock.lock();
     if (stopping_ || tell_all_ || leases_.has_changed()) continue;
     sleeps_until_ = leases_.next_due();
     woken_.wait_for(lock, absl::ToChronoNanoseconds(std::min(sleeps_until_ - SteadyTime(), absl::Hours(1))));
     sleeps_until_ = absl::InfinitePast();
   }
+}
+
+std::vector<std::function<void()>> LeaseKeeper::TakeCallbacks(const std::vector<KeptLeases::Renewal>& renewals) {
+  std::vector<std::function<void()>> callbacks;
+  for (const StreamId stream : leases_.TakeChanged()) callbacks.push_back(watchers_.at(stream).changed);
+  if (std::exchange(tell_all_, false)) {
+    for (const auto& [stream, watcher] : watchers_) callbacks.push_back(watcher.changed);
+  }
+  absl::flat_hash_set<StreamId> renewed;
+  for (const KeptLeases::Renewal& renewal : renewals) {
+    for (const KeptLeases::Key& lease : renewal.leases) {
+      if (renewed.insert(lease.stream).second) callbacks.push_back(watchers_.at(lease.stream).renewed);
+    }
+  }
+  return callbacks;
 }
 
 void LeaseKeeper::Submit(KeptLeases::Renewal renewal) {

@@ -25,12 +25,14 @@ class LeaseKeeper : public std::enable_shared_from_this<LeaseKeeper> {
   using StreamId = KeptLeases::StreamId;
   using LeaseRefs = google::protobuf::RepeatedPtrField<v1::LeaseRef>;
 
-  // Both are called on the keeper's thread.
+  // These are called on the keeper's thread.
   struct Watcher {
     // As KeptLeases::SilenceOf. Must not call the keeper.
     std::function<absl::Duration()> silence;
     // The stream has a free slot or an ended lease, or the node is stranded. Can come just after Close.
     std::function<void()> changed;
+    // Some of its leases are being renewed. Can come just after Close, too.
+    std::function<void()> renewed;
   };
 
   // Call Stop before `backend` is gone. Each renewal has `request_timeout` for its outcome.
@@ -56,6 +58,8 @@ class LeaseKeeper : public std::enable_shared_from_this<LeaseKeeper> {
 
  private:
   void Run();
+  // The watchers' callbacks that are due with these renewals. The caller holds the mutex.
+  std::vector<std::function<void()>> TakeCallbacks(const std::vector<KeptLeases::Renewal>& renewals);
   void Submit(KeptLeases::Renewal renewal);
   // Wakes the thread if it has work sooner than it expected. The caller holds the mutex.
   void WakeIfNeeded();
