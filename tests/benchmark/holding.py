@@ -22,8 +22,9 @@ from workloads.nodes import DefaultCluster
 from fila.v1 import queue_pb2, queue_pb2_grpc
 
 OPTIONS = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)]
-SETTLE_SECONDS = 10
-MEASURED_SECONDS = 40  # longer than a lease
+OPENED_AT_ONCE = 50
+SETTLE_SECONDS = 15
+MEASURED_SECONDS = 28  # two rounds of pings; with the time before, longer than a lease
 IDLE = queue_pb2.ConsumeRequest(start={"queue": "empty"}, credit=1)
 HOLDING = queue_pb2.ConsumeRequest(start={"queue": "long", "concurrency": 1})
 
@@ -44,15 +45,19 @@ async def cost_of(first: Any, workers: int, node: int) -> Cost:
         pid = cluster.processes[node].pid
         async with contextlib.AsyncExitStack() as stack:
             reads: list[asyncio.Future[Any]] = []
+
+            async def open_stream() -> None:
+                channel = await stack.enter_async_context(grpc.aio.insecure_channel(cluster.address(node), OPTIONS))
+                stub: Any = queue_pb2_grpc.QueueServiceStub(channel)
+                stream = stub.Consume()
+                await stream.write(first)
+                if first is HOLDING:
+                    await stream.read()
+                reads.append(asyncio.ensure_future(stream.read()))
+
             try:
-                for _ in range(workers):
-                    channel = await stack.enter_async_context(grpc.aio.insecure_channel(cluster.address(node), OPTIONS))
-                    stub: Any = queue_pb2_grpc.QueueServiceStub(channel)
-                    stream = stub.Consume()
-                    await stream.write(first)
-                    if first is HOLDING:
-                        await stream.read()
-                    reads.append(asyncio.ensure_future(stream.read()))
+                for begun in range(0, workers, OPENED_AT_ONCE):
+                    await asyncio.gather(*(open_stream() for _ in range(min(OPENED_AT_ONCE, workers - begun))))
                 await asyncio.sleep(SETTLE_SECONDS)
                 before = processor_seconds(pid)
                 ended, _pending = await asyncio.wait(reads, timeout=MEASURED_SECONDS)

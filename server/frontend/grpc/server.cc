@@ -72,7 +72,7 @@ class GrpcApiServer final : public ApiServer {
              .workers = options.workers,
              .census = options.census,
              .hang_up = [this](const std::string& peer) { HangUp(peer); },
-             .silence_of = [this](const std::string& peer) { return SilenceOf(peer); },
+             .pulse_of = [this](const std::string& peer) { return PulseOf(peer); },
              .leases = LeaseKeeper::Start(backend, options.settings.request_timeout)},
         queue_(&env_, kQueueService),
         admin_(&env_, kAdminService),
@@ -97,16 +97,11 @@ class GrpcApiServer final : public ApiServer {
   ~GrpcApiServer() override { Shutdown(absl::Now()); }
 
   absl::Status Serve(ApiServerOptions options) {
-    grpc::ServerBuilder builder;
-    Configure(options, &builder);
-    builder.AddChannelArgument(GRPC_ARG_HTTP2_BDP_PROBE, 0);
-    builder.AddChannelArgument(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kUnreadBytesMax);
-    RegisterPublicServices(&builder);
-    clients_ = builder.experimental().AddExternalConnectionAcceptor(
-        kFromDescriptor, options.credentials != nullptr ? options.credentials : grpc::InsecureServerCredentials());
     const std::vector<int64_t> others = connections::StreamMeter::Servers();
-    server_ = builder.BuildAndStart();
-    if (server_ == nullptr || !ServePeers(options)) {
+    // gRPC has one time between pings for all connections of a server, so the crowd gets a server of its own.
+    server_ = ServeClients(options, kPingAfter, &clients_);
+    crowd_server_ = ServeClients(options, kPingCrowdAfter, &crowd_);
+    if (server_ == nullptr || crowd_server_ == nullptr || !ServePeers(options)) {
       return absl::InternalError("cannot serve gRPC; see the lines above");
     }
     return Accept(std::move(options), others);
@@ -151,8 +146,10 @@ class GrpcApiServer final : public ApiServer {
       if (acceptor_ != nullptr) acceptor_->Stop();
       env_.large_enqueues.Stop();
       server_->Shutdown(absl::ToChronoTime(deadline));
+      if (crowd_server_ != nullptr) crowd_server_->Shutdown(absl::ToChronoTime(deadline));
       if (peer_server_ != nullptr) peer_server_->Shutdown(absl::ToChronoTime(deadline));
       server_.reset();
+      crowd_server_.reset();
       peer_server_.reset();
     }
     env_.leases->Stop();
@@ -169,9 +166,11 @@ class GrpcApiServer final : public ApiServer {
     if (const std::optional<connections::Endpoint> from = connections::Endpoint::Parse(peer)) acceptor_->HangUp(*from);
   }
 
-  absl::Duration SilenceOf(const std::string& peer) {
+  Pulse PulseOf(const std::string& peer) {
     const std::optional<connections::Endpoint> from = connections::Endpoint::Parse(peer);
-    return from.has_value() && accepting_ ? acceptor_->SilenceOf(*from) : absl::ZeroDuration();
+    if (!from.has_value() || !accepting_) return {};
+    const connections::Silence silence = acceptor_->SilenceOf(*from);
+    return {.silence = silence.lasted, .ping_after = silence.is_of_few ? kPingAfter : kPingCrowdAfter};
   }
 
   void RegisterPublicServices(grpc::ServerBuilder* builder) {
@@ -182,12 +181,24 @@ class GrpcApiServer final : public ApiServer {
     }
   }
 
-  // gRPC has one setting of the window for all connections of a server. So nodes get a second server, where the window
-  // grows with the link. The first one has their services too, for nodes that don't mark their connections.
+  std::unique_ptr<grpc::Server> ServeClients(const ApiServerOptions& options, absl::Duration ping_after,
+                                             std::unique_ptr<HandOver>* hand_over) {
+    grpc::ServerBuilder builder;
+    Configure(options, ping_after, &builder);
+    builder.AddChannelArgument(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+    builder.AddChannelArgument(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kUnreadBytesMax);
+    RegisterPublicServices(&builder);
+    *hand_over = builder.experimental().AddExternalConnectionAcceptor(
+        kFromDescriptor, options.credentials != nullptr ? options.credentials : grpc::InsecureServerCredentials());
+    return builder.BuildAndStart();
+  }
+
+  // gRPC has one setting of the window for all connections of a server. So nodes get another server, where the window
+  // grows with the link. Clients' servers have their services too, for nodes that don't mark their connections.
   bool ServePeers(const ApiServerOptions& options) {
     if (options.extra_services.empty() && options.peer_credentials == nullptr) return true;
     grpc::ServerBuilder builder;
-    Configure(options, &builder);
+    Configure(options, kPingCrowdAfter, &builder);
     if (options.peer_credentials != nullptr) {
       RegisterPublicServices(&builder);  // only a node's certificate gets here
       peers_ = builder.experimental().AddExternalConnectionAcceptor(kFromDescriptor, options.peer_credentials);
@@ -199,14 +210,14 @@ class GrpcApiServer final : public ApiServer {
     return peer_server_ != nullptr;
   }
 
-  void Configure(const ApiServerOptions& options, grpc::ServerBuilder* builder) {
+  void Configure(const ApiServerOptions& options, absl::Duration ping_after, grpc::ServerBuilder* builder) {
     if (options.configure) options.configure(builder);
     for (grpc::Service* service : options.extra_services) builder->RegisterService(service);
     builder->AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, connections::kStreamsPerConnectionMax);
     builder->AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, kHandshakeTimeoutMs);
-    builder->AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, static_cast<int>(absl::ToInt64Milliseconds(kPingAfter)));
+    builder->AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, static_cast<int>(absl::ToInt64Milliseconds(ping_after)));
     builder->AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS,
-                                static_cast<int>(absl::ToInt64Milliseconds(kConnectionSilenceMax - kPingAfter)));
+                                static_cast<int>(absl::ToInt64Milliseconds(kConnectionSilenceMax - ping_after)));
     builder->AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
     // The acceptor often reads gRPC's counters. Without this, it would have to skip gRPC's trace of events each time.
     builder->AddChannelArgument(GRPC_ARG_MAX_CHANNEL_TRACE_EVENT_MEMORY_PER_NODE, 0);
@@ -246,7 +257,9 @@ class GrpcApiServer final : public ApiServer {
                                       .to_clients = PassTo(clients_.get(), listener),
                                       .to_peers = PassTo(peers_.get(), listener),
                                       .to_marked = PassTo(marked_.get(), listener),
-                                      .streams = std::move(meter)});
+                                      .streams = std::move(meter),
+                                      .to_crowd = PassTo(crowd_.get(), listener),
+                                      .few_max = kFewConnectionsMax});
     if (!acceptor.ok()) return acceptor.status();
     acceptor_ = *std::move(acceptor);
     accepting_ = true;
@@ -267,10 +280,12 @@ class GrpcApiServer final : public ApiServer {
   std::unique_ptr<grpc::Service> reflection_v1alpha_;
   int port_ = 0;
   std::unique_ptr<HandOver> clients_;
+  std::unique_ptr<HandOver> crowd_;
   std::unique_ptr<HandOver> peers_;   // with TLS between nodes
   std::unique_ptr<HandOver> marked_;  // without any TLS
   grpc::ResourceQuota quota_{"calls"};
   std::unique_ptr<grpc::Server> server_;
+  std::unique_ptr<grpc::Server> crowd_server_;
   std::unique_ptr<grpc::Server> peer_server_;
   std::unique_ptr<connections::Acceptor> acceptor_;
   std::atomic<bool> accepting_ = false;  // a first call can come before acceptor_ is set

@@ -5,6 +5,7 @@ import contextlib
 import datetime
 import queue
 import signal
+import socket
 import subprocess
 import sys
 import threading
@@ -18,6 +19,7 @@ from harness.cluster import Cluster, caller
 from fila.v1 import queue_pb2 as api, queue_pb2_grpc
 
 OWN_CONNECTION = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)]
+HTTP2_GREETING = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes.fromhex("000000 04 00 00000000")  # and empty settings
 # Takes one task, and stays in its handler. No thread of it is inside gRPC then, as in a plain C++ or PHP program.
 BUSY_WORKER = """
 import ctypes, sys, grpc
@@ -200,6 +202,16 @@ class Slots(unittest.TestCase):
         self.assertLess(float(listed["last_heard"].removesuffix("s")), 15)
         worker.kill()
         self.assertEqual(self.stream().next().attempt, 2)
+
+    def test_a_worker_keeps_its_task_on_a_node_with_so_many_connections_that_it_pings_seldom(self):
+        self.begin(ids=(1,))
+        for _ in range(250):
+            other = self.enterContext(socket.create_connection(("127.0.0.1", self.cluster.port(1))))
+            other.sendall(HTTP2_GREETING)
+            self.assertTrue(other.recv(1))
+        self.busy_worker()
+        self.outlast("a", 16)
+        self.cluster.stop(1)
 
     def test_a_frozen_worker_loses_its_task_and_gets_no_other_although_its_connection_is_open(self):
         self.begin(ids=(1,))

@@ -19,7 +19,7 @@ constexpr Micros kLeaseShortfall = 100 * kMillisecond;
 constexpr Micros kQuiet = 6 * kSecond;
 
 // How long a lease can outlast its worker's last sign of life.
-Micros Afterlife(Micros lease) { return std::max(2 * lease, 13 * kSecond); }
+Micros Afterlife(Micros lease) { return std::max(2 * lease, 11 * kSecond); }
 
 // Unspecified for a lease that its worker has settled.
 v1::LeaseEnd ReasonFor(LeaseEvent::Kind end) {

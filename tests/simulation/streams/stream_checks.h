@@ -6,16 +6,16 @@
 //   succeeded since.
 // - A lease is reported as ended at most once, never while it is live, and as cancelled or timed out only if it was.
 // - A node renews nothing for a closed stream, nothing that was settled on the stream, and nothing that would then
-//   outlast its worker's last sign of life by more than two lease times or 13 s.
+//   outlast its worker's last sign of life by more than two lease times or 11 s.
 // - A lease does not expire, unless one of these happened since it was last extended: its worker was silent for more
-//   than 9.5 s, its node was paused, or a renewal of it failed or took more than 200 ms. It is also excused if a
+//   than 8 s, its node was paused, or a renewal of it failed or took more than 200 ms. It is also excused if a
 //   stalled log or a jump of cluster time made it shorter, or if it reached the stream too late for a renewal.
 //
 // These hold once the cluster is calm, within a second. A node that can have missed the news also gets the time for a
 // renewal and its doubt.
 // - A task that is settled takes up no slot, and a stream with a free slot asks for tasks.
 // - The worker learns of each lease that ends before it is settled. The reason is exact unless news was missed.
-// - The lease of a silent worker ends within two lease times or 13 s, and that of a closed stream within one.
+// - The lease of a silent worker ends within two lease times or 11 s, and that of a closed stream within one.
 #ifndef FILA_TESTS_SIMULATION_STREAMS_STREAM_CHECKS_H_
 #define FILA_TESTS_SIMULATION_STREAMS_STREAM_CHECKS_H_
 
@@ -34,7 +34,7 @@
 namespace fila::sim {
 
 // A ping after 4.5 s, and a client that looks at its connection every 5 s.
-inline constexpr Micros kHealthySilence = 9500 * kMillisecond;
+inline constexpr Micros kHealthySilence = 8 * kSecond;
 
 // What a worker asks for.
 struct StreamTerms {

@@ -109,7 +109,7 @@ void StreamHost::Wake() {
     return WakeIfNeeded();
   }
   const auto silence = [this](KeptLeases::StreamId id) {
-    return absl::Microseconds(checks_->Silence(streams_.at(id).number));
+    return api::Pulse{.silence = absl::Microseconds(checks_->Silence(streams_.at(id).number))};
   };
   for (const KeptLeases::Renewal& renewal : leases_.Renew(node_->Monotonic(), silence)) {
     if (!down_) Renew(renewal);  // any step can end the process

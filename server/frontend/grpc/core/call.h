@@ -20,6 +20,7 @@
 #include "server/frontend/grpc/core/stream_registry.h"
 #include "server/frontend/shared/access/permit.h"
 #include "server/frontend/shared/connections/quota.h"
+#include "server/frontend/shared/leases/pulse.h"
 #include "server/frontend/shared/requests/backend.h"
 #include "server/frontend/shared/requests/errors.h"
 #include "server/frontend/shared/requests/limits.h"
@@ -45,12 +46,11 @@ struct ApiEnv {
   LargeEnqueues large_enqueues{};
   std::shared_ptr<BroadcastHub> broadcasts = nullptr;
   BroadcastRelay relay = nullptr;
-  std::shared_ptr<WorkerRegistry> workers = nullptr;               // those that call this node
-  std::shared_ptr<WorkerCensus> census = nullptr;                  // those of the cluster
-  std::function<void(const std::string& peer)> hang_up = nullptr;  // closes the connection with this PeerOf
-  // For how long nothing has arrived on the connection with this PeerOf.
-  std::function<absl::Duration(const std::string& peer)> silence_of = nullptr;
-  std::shared_ptr<LeaseKeeper> leases = nullptr;  // of the streams that have a concurrency
+  std::shared_ptr<WorkerRegistry> workers = nullptr;                 // those that call this node
+  std::shared_ptr<WorkerCensus> census = nullptr;                    // those of the cluster
+  std::function<void(const std::string& peer)> hang_up = nullptr;    // closes the connection with this PeerOf
+  std::function<Pulse(const std::string& peer)> pulse_of = nullptr;  // of the same
+  std::shared_ptr<LeaseKeeper> leases = nullptr;                     // of the streams that have a concurrency
   // WaitTask calls read on a thread of their own, so that thousands of them hold up no other read.
   connections::Quota looks{"fila:waits"};
   std::atomic<size_t> task_waits{0};

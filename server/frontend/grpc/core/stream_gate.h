@@ -44,9 +44,9 @@ class StreamGate {
   LargeEnqueues& large_enqueues() const { return arrival_.env->large_enqueues; }
   WorkerRegistry* workers() const { return arrival_.env->workers.get(); }
   Error EnqueueError(CallEnd end) const { return api::EnqueueError(arrival_.env, end); }
-  // Returns a function that tells for how long the caller's connection has been silent. It can outlive the call.
-  std::function<absl::Duration()> SilenceMeter() const {
-    return [env = arrival_.env, peer = PeerOf(*arrival_.context)] { return env->silence_of(peer); };
+  // Returns a function that reads the pulse of the caller's connection. It can outlive the call.
+  std::function<Pulse()> PulseMeter() const {
+    return [env = arrival_.env, peer = PeerOf(*arrival_.context)] { return env->pulse_of(peer); };
   }
   void HangUp() const { arrival_.env->hang_up(PeerOf(*arrival_.context)); }
   void HangUpIfSentAway() const { api::HangUpIfSentAway(*arrival_.env, *arrival_.context); }

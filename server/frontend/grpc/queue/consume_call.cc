@@ -127,7 +127,7 @@ Refusal ConsumeCall::OpenSlots() {
     };
   };
   slots_.emplace(keeper, in_.start(), lease_,
-                 LeaseKeeper::Watcher{.silence = gate_.SilenceMeter(),
+                 LeaseKeeper::Watcher{.pulse = gate_.PulseMeter(),
                                       .changed = calling(&ConsumeCall::Advance),
                                       .renewed = calling(&ConsumeCall::OnRenewed)});
   return std::nullopt;

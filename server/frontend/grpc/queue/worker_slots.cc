@@ -35,11 +35,16 @@ WorkerSlots::WorkerSlots(LeaseKeeper* keeper, const v1::ConsumeStart& start, con
                          LeaseKeeper::Watcher watcher)
     : keeper_(keeper),
       concurrency_(start.concurrency()),
-      silence_(watcher.silence),
+      pulse_(watcher.pulse),
       stream_(keeper->Open(terms, start.held(), std::move(watcher))) {}
 
 uint64_t WorkerSlots::free() const {
   return concurrency_ - std::min<uint64_t>(concurrency_, keeper_->SlotsTaken(stream_));
+}
+
+bool WorkerSlots::is_silent() const {
+  const Pulse pulse = pulse_();
+  return pulse.silence > pulse.answer_due_after();
 }
 
 bool WorkerSlots::HasEnded() {

@@ -32,7 +32,7 @@ class WorkerSlots {
   bool empty() { return keeper_->SlotsTaken(stream_) == 0 && !HasEnded(); }
 
   // Whether the answer to a ping is overdue. Such a worker reads nothing, and each task would cost an attempt there.
-  bool is_silent() const { return silence_() > kPingAfter + absl::Milliseconds(1'500); }
+  bool is_silent() const;
   bool stranded() const { return keeper_->stranded(); }
 
   void Fill(const storage::v1::LeaseOutcome& leased) { keeper_->Keep(stream_, leased); }
@@ -45,7 +45,7 @@ class WorkerSlots {
 
   LeaseKeeper* const keeper_;
   const uint64_t concurrency_;
-  const std::function<absl::Duration()> silence_;
+  const std::function<Pulse()> pulse_;
   const LeaseKeeper::StreamId stream_;
   std::deque<v1::EndedLease> ended_;  // not told yet
 };

@@ -78,6 +78,12 @@ std::optional<Endpoint> EndpointOf(const sockaddr_storage& address) {
 struct Connection {
   Descriptor socket;
   Endpoint from;
+  bool is_of_few = false;  // as in Silence
+};
+
+struct HandedOver {
+  int fd = -1;  // ours
+  bool is_of_few = false;
 };
 
 class EpollAcceptor final : public Acceptor {
@@ -86,6 +92,7 @@ class EpollAcceptor final : public Acceptor {
       : options_(std::move(options)), to_clients_(options_.to_clients), ledger_(options_.caps) {
     if (options_.to_peers != nullptr) to_peers_.emplace(options_.to_peers);
     if (options_.to_marked != nullptr) to_marked_.emplace(options_.to_marked);
+    if (options_.to_crowd != nullptr) to_crowd_.emplace(options_.to_crowd);
     if (options_.streams != nullptr) watch_.emplace(std::move(options_.streams));
   }
   ~EpollAcceptor() override { Stop(); }
@@ -123,13 +130,14 @@ class EpollAcceptor final : public Acceptor {
     if (to_hang_up_.insert(from).second) eventfd_write(wake_.get(), 1);
   }
 
-  absl::Duration SilenceOf(const Endpoint& from) override {
+  Silence SilenceOf(const Endpoint& from) override {
     const std::lock_guard lock(mutex_);
     const auto found = handed_over_.find(from);
+    if (found == handed_over_.end()) return {};
     tcp_info info{};
     socklen_t size = sizeof(info);
-    if (found != handed_over_.end()) getsockopt(found->second, IPPROTO_TCP, TCP_INFO, &info, &size);
-    return absl::Milliseconds(info.tcpi_last_data_recv);
+    getsockopt(found->second.fd, IPPROTO_TCP, TCP_INFO, &info, &size);
+    return {.lasted = absl::Milliseconds(info.tcpi_last_data_recv), .is_of_few = found->second.is_of_few};
   }
 
   void Stop() override {
@@ -138,6 +146,7 @@ class EpollAcceptor final : public Acceptor {
     to_clients_.Stop();
     if (to_peers_.has_value()) to_peers_->Stop();
     if (to_marked_.has_value()) to_marked_->Stop();
+    if (to_crowd_.has_value()) to_crowd_->Stop();
     stopping_ = true;
     eventfd_write(wake_.get(), 1);
     thread_.join();
@@ -263,8 +272,11 @@ class EpollAcceptor final : public Acceptor {
     if (first.kind == FirstBytes::Kind::kMore) return true;
     const bool peer = to_peers_.has_value() && first.server_name == kPeerServerName;
     if (peer) return HandTo(*to_peers_, Route::kPeer, id, connection);
-    const bool marked = to_marked_.has_value() && HasPeerMark(bytes);
-    return HandTo(marked ? *to_marked_ : to_clients_, Route::kClient, id, connection);
+    if (to_marked_.has_value() && HasPeerMark(bytes)) return HandTo(*to_marked_, Route::kClient, id, connection);
+    if (to_crowd_.has_value() && few_ >= options_.few_max) return HandTo(*to_crowd_, Route::kClient, id, connection);
+    connection->is_of_few = true;
+    ++few_;
+    return HandTo(to_clients_, Route::kClient, id, connection);
   }
 
   bool HandTo(HandOverThread& server, Route route, ConnectionId id, Connection* connection) {
@@ -283,7 +295,7 @@ class EpollAcceptor final : public Acceptor {
     Publish();
     {
       const std::lock_guard lock(mutex_);
-      handed_over_[connection->from] = ours;
+      handed_over_[connection->from] = {.fd = ours, .is_of_few = connection->is_of_few};
     }
     server.Add(id, std::move(theirs));
     if (route == Route::kClient && watch_.has_value()) watch_->Add(id, connection->from, ours);
@@ -345,12 +357,14 @@ class EpollAcceptor final : public Acceptor {
     {
       const std::lock_guard lock(mutex_);
       const auto listed = handed_over_.find(found->second.from);
-      if (listed != handed_over_.end() && listed->second == fd) handed_over_.erase(listed);
+      if (listed != handed_over_.end() && listed->second.fd == fd) handed_over_.erase(listed);
     }
+    if (found->second.is_of_few) --few_;
     connections_.erase(found);
     to_clients_.Withdraw(id);
     if (to_peers_.has_value()) to_peers_->Withdraw(id);
     if (to_marked_.has_value()) to_marked_->Withdraw(id);
+    if (to_crowd_.has_value()) to_crowd_->Withdraw(id);
     if (watch_.has_value()) watch_->Remove(id);
     ledger_.Close(id, now_);
   }
@@ -372,6 +386,8 @@ class EpollAcceptor final : public Acceptor {
   HandOverThread to_clients_;
   std::optional<HandOverThread> to_peers_;  // of their own, so that they never wait behind a client
   std::optional<HandOverThread> to_marked_;
+  std::optional<HandOverThread> to_crowd_;
+  size_t few_ = 0;  // connections
   Descriptor epoll_;
   Descriptor wake_;
   Descriptor spare_;
@@ -379,8 +395,8 @@ class EpollAcceptor final : public Acceptor {
   std::thread thread_;
   std::atomic<bool> stopping_{false};
   std::mutex mutex_;
-  absl::flat_hash_set<Endpoint> to_hang_up_;        // guarded by mutex_
-  absl::flat_hash_map<Endpoint, int> handed_over_;  // the same; our descriptors
+  absl::flat_hash_set<Endpoint> to_hang_up_;               // guarded by mutex_
+  absl::flat_hash_map<Endpoint, HandedOver> handed_over_;  // the same
 
   // Only the acceptor's thread uses these.
   absl::Time now_ = MonotonicNow();

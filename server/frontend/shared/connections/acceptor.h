@@ -30,6 +30,9 @@ struct AcceptorOptions {
   // For connections without TLS that have the mark of a node. They prove nothing, so they count as clients.
   HandOver to_marked = nullptr;
   std::unique_ptr<StreamMeter> streams;  // null: streams are not counted
+  // For the clients that come while `to_clients` has `few_max` connections. Null: it gets them all.
+  HandOver to_crowd = nullptr;
+  size_t few_max = 0;
 };
 
 // Counts of connections, for metrics.
@@ -38,6 +41,11 @@ struct ConnectionsReading {
   size_t clients = 0;
   size_t peers = 0;
   std::array<uint64_t, kRefusals> refused = {};  // by Refusal, since the start
+};
+
+struct Silence {
+  absl::Duration lasted;  // since the last byte arrived
+  bool is_of_few = true;  // the connection went to `to_clients`
 };
 
 // Thread-safe.
@@ -55,8 +63,8 @@ class Acceptor {
   // that. Ignores an unknown one.
   virtual void HangUp(const Endpoint& from) = 0;
 
-  // For how long no byte has arrived on the connection from there. Zero for an unknown one.
-  virtual absl::Duration SilenceOf(const Endpoint& from) = 0;
+  // Of the connection from there. An unknown one has had none.
+  virtual Silence SilenceOf(const Endpoint& from) = 0;
 
   // Stops accepting, and closes silent connections. The ones handed over continue without being watched. After this
   // returns, nothing is handed over. Can be repeated.

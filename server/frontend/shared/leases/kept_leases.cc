@@ -30,7 +30,9 @@ absl::Time NextTry(absl::Time now) { return RoundDown(now, kRenewalPause) + kRen
 
 // After the last renewal, two thirds of the lease are left, or all of it. So a silent worker's lease ends within two
 // lease times, but never while a healthy one can be silent.
-absl::Duration SilenceAllowed(absl::Duration lease) { return std::max(lease, kHealthySilenceMax - lease * 2 / 3); }
+bool IsTooSilent(const Pulse& pulse, absl::Duration lease) {
+  return pulse.silence > std::max(lease, pulse.healthy_silence_max() - lease * 2 / 3);
+}
 
 }  // namespace
 
@@ -175,13 +177,13 @@ void KeptLeases::OnGap(absl::Time now) {
   }
 }
 
-std::vector<KeptLeases::Renewal> KeptLeases::Renew(absl::Time now, SilenceOf silence_of) {
+std::vector<KeptLeases::Renewal> KeptLeases::Renew(absl::Time now, PulseOf pulse_of) {
   struct Batch {
     storage::v1::Command command;
     std::vector<Key> leases;
   };
   std::map<std::tuple<std::string_view, absl::Duration, bool>, Batch> batches;
-  absl::flat_hash_map<StreamId, absl::Duration> silences;
+  absl::flat_hash_map<StreamId, Pulse> pulses;
   for (size_t handled = 0; handled < kRenewedAtOnceMax && next_due() <= now; ++handled) {
     const Key key = due_.begin()->second;
     const Lease& lease = leases_.at(key);
@@ -189,9 +191,9 @@ std::vector<KeptLeases::Renewal> KeptLeases::Renew(absl::Time now, SilenceOf sil
       End(key, v1::LEASE_END_LOST);
       continue;
     }
-    const auto [silence, is_new] = silences.try_emplace(key.stream);
-    if (is_new) silence->second = silence_of(key.stream);
-    if (silence->second > SilenceAllowed(lease.duration)) {
+    const auto [pulse, is_new] = pulses.try_emplace(key.stream);
+    if (is_new) pulse->second = pulse_of(key.stream);
+    if (IsTooSilent(pulse->second, lease.duration)) {
       SetDue(key, NextTry(now));
       continue;
     }

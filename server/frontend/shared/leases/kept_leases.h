@@ -27,14 +27,10 @@
 #include "fila/v1/queue.pb.h"
 #include "server/common/tasks/call.h"
 #include "server/common/tasks/lease_news.h"
+#include "server/frontend/shared/leases/pulse.h"
 
 namespace fila::api {
 
-// A node pings a connection after this much silence. gRPC has one value for all connections, and each ping costs time.
-inline constexpr absl::Duration kPingAfter = absl::Milliseconds(4'500);
-// The leases of a healthy worker must outlast this much silence. While no thread of a program is inside gRPC's C core,
-// that looks at its connections only every 5 s, so the answer to a ping can take that long.
-inline constexpr absl::Duration kHealthySilenceMax = absl::Seconds(11);
 // A renewal that is refused may only have crossed the worker's ack. The news of that has so long to arrive.
 inline constexpr absl::Duration kDoubt = absl::Seconds(2);
 
@@ -56,8 +52,8 @@ class KeptLeases {
     std::vector<Key> leases;  // in the order of the command
     uint64_t gaps = 0;        // how many there had been when it was made
   };
-  // For how long nothing has arrived on a stream's connection.
-  using SilenceOf = absl::FunctionRef<absl::Duration(StreamId)>;
+  // Of a stream's connection.
+  using PulseOf = absl::FunctionRef<Pulse(StreamId)>;
 
   // `terms` has the stream's queue and lease duration.
   StreamId Open(const storage::v1::LeaseCommand& terms);
@@ -81,7 +77,7 @@ class KeptLeases {
   // In the order of the log.
   void OnNews(std::span<const LeaseNews> news, absl::Time now);
   // Handles up to 1,000 leases that are due. Call it again from next_due() on.
-  std::vector<Renewal> Renew(absl::Time now, SilenceOf silence_of);
+  std::vector<Renewal> Renew(absl::Time now, PulseOf pulse_of);
   void OnRenewed(const Renewal& renewal, const CallOutcome& outcome, absl::Time now);
   absl::Time next_due() const { return due_.empty() ? absl::InfiniteFuture() : due_.begin()->first; }
 

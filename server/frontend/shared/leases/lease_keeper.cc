@@ -105,7 +105,7 @@ void LeaseKeeper::Run() {
   std::unique_lock lock(mutex_);
   while (!stopping_) {
     std::vector<KeptLeases::Renewal> renewals =
-        leases_.Renew(SteadyTime(), [this](StreamId stream) { return watchers_.at(stream).silence(); });
+        leases_.Renew(SteadyTime(), [this](StreamId stream) { return watchers_.at(stream).pulse(); });
     const std::vector<std::function<void()>> callbacks = TakeCallbacks(renewals);
     lock.unlock();
     for (KeptLeases::Renewal& renewal : renewals) Submit(std::move(renewal));

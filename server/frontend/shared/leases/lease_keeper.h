@@ -1,4 +1,4 @@
-// Runs KeptLeases on a real node: gives it the time, the node's news and the silence of connections, and submits its
+// Runs KeptLeases on a real node: gives it the time, the node's news and the pulses of connections, and submits its
 // renewals.
 #ifndef FILA_SERVER_FRONTEND_SHARED_LEASES_LEASE_KEEPER_H_
 #define FILA_SERVER_FRONTEND_SHARED_LEASES_LEASE_KEEPER_H_
@@ -27,8 +27,8 @@ class LeaseKeeper : public std::enable_shared_from_this<LeaseKeeper> {
 
   // These are called on the keeper's thread.
   struct Watcher {
-    // As KeptLeases::SilenceOf. Must not call the keeper.
-    std::function<absl::Duration()> silence;
+    // As KeptLeases::PulseOf. Must not call the keeper.
+    std::function<Pulse()> pulse;
     // The stream has a free slot or an ended lease, or the node is stranded. Can come just after Close.
     std::function<void()> changed;
     // Some of its leases are being renewed. Can come just after Close, too.

@@ -58,7 +58,9 @@ class KeptLeasesTest : public ::testing::Test {
     return sent;
   }
   std::vector<KeptLeases::Renewal> Renew() {
-    return leases_.Renew(now_, [this](StreamId) { return std::max(now_ - silent_since_, absl::ZeroDuration()); });
+    return leases_.Renew(now_, [this](StreamId) {
+      return Pulse{.silence = std::max(now_ - silent_since_, absl::ZeroDuration()), .ping_after = ping_after_};
+    });
   }
   void Answer(const KeptLeases::Renewal& renewal) {
     CallOutcome outcome{.end = end_};
@@ -78,6 +80,7 @@ class KeptLeasesTest : public ::testing::Test {
   KeptLeases leases_;
   absl::Time now_ = absl::FromUnixMillis(123'456'789);
   absl::Time silent_since_ = absl::InfiniteFuture();
+  absl::Duration ping_after_ = kPingAfter;
   CallEnd end_ = CallEnd::kDone;
   storage::v1::LeaseStatus status_ = storage::v1::LEASE_STATUS_OK;
 };
@@ -119,16 +122,19 @@ TEST_F(KeptLeasesTest, ThousandsOfStreamsShareAFewCommands) {
 }
 
 TEST_F(KeptLeasesTest, TheLeaseOfASilentWorkerEndsWithinTwoLeaseTimesButOutlastsAHealthySilence) {
-  for (const int seconds : {1, 2, 3, 5, 6, 7, 10, 30, 600}) {
-    for (int phase_ms = 0; phase_ms < 10'000; phase_ms += 777) {
-      const absl::Duration lease = absl::Seconds(seconds);
-      const StreamId stream = Open();
-      Keep(stream, 1, lease);
-      silent_since_ = now_ + absl::Milliseconds(phase_ms);
-      const absl::Duration lasts = Pass(2 * lease + absl::Seconds(30)).back().at + lease - silent_since_;
-      EXPECT_GE(lasts, absl::Seconds(11)) << lease;
-      EXPECT_LE(lasts, std::max(2 * lease, absl::Seconds(13))) << lease;
-      leases_.Close(stream);
+  for (const auto& [ping_after, most] : {std::pair(kPingAfter, 10), std::pair(kPingCrowdAfter, 25)}) {
+    ping_after_ = ping_after;
+    for (const int seconds : {1, 2, 3, 4, 5, 7, 10, 12, 13, 30, 600}) {
+      for (int phase_ms = 0; phase_ms < 10'000; phase_ms += 777) {
+        const absl::Duration lease = absl::Seconds(seconds);
+        const StreamId stream = Open();
+        Keep(stream, 1, lease);
+        silent_since_ = now_ + absl::Milliseconds(phase_ms);
+        const absl::Duration lasts = Pass(2 * lease + absl::Minutes(1)).back().at + lease - silent_since_;
+        EXPECT_GE(lasts, ping_after + absl::Seconds(6)) << lease;
+        EXPECT_LE(lasts, std::max(2 * lease, absl::Seconds(most) + absl::Milliseconds(200))) << lease;
+        leases_.Close(stream);
+      }
     }
   }
 }
