@@ -134,7 +134,7 @@ class Slots(unittest.TestCase):
             task = stream.next()
             if command:
                 self.cluster.fila(*command)
-            self.assertEqual(stream.next(), api.EndedLease(task_id=task_id, lease_token=task.lease_token, reason=reason))
+            self.assertEqual(stream.next(), api.EndedLease(**lease_of(task), reason=reason))
             self.cluster.fila("enqueue", "--queue", "q", "--task-id", f"after-{task_id}", "x")
             self.assertEqual(self.task(f"after-{task_id}")["state"], "TASK_STATE_READY")
             self.cluster.fila("queue", "purge", "q")
@@ -240,8 +240,8 @@ class Slots(unittest.TestCase):
                                                  'echo "$FILA_ATTEMPT $FILA_ATTEMPTS_SINCE_REDRIVE"'))
 
     def test_a_caller_who_may_not_work_on_the_queue_keeps_none_of_its_leases(self):
-        cluster = Cluster((1,)).guard("root", caller("root", "root", admin=["*"]), caller("ana", "ana", dequeue=["own"]))
-        self.cluster = self.enterContext(cluster)
+        callers = caller("root", "root", admin=["*"]), caller("ana", "ana", dequeue=["own"])
+        self.cluster = self.enterContext(Cluster((1,)).guard("root", *callers))
         held = [api.LeasedTask(task_id="a", lease_token=1)]
         stream = self.stream(held=held, metadata=[("authorization", "Bearer ana")])
         self.assertEqual(stream.next(), grpc.StatusCode.PERMISSION_DENIED)
