@@ -185,7 +185,7 @@ type WorkerSummary struct {
 	Queues []string `protobuf:"bytes,5,rep,name=queues,proto3" json:"queues,omitempty"`
 	// It asks for a task now.
 	Waiting bool `protobuf:"varint,6,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	// How long ago it last called; 0 while it waits. Absent if only its leases are known.
+	// How long ago it last called, or its node renewed its leases; 0 while it waits. Absent if only its leases are known.
 	LastHeard *durationpb.Duration `protobuf:"bytes,7,opt,name=last_heard,json=lastHeard,proto3" json:"last_heard,omitempty"`
 	// How many tasks it holds.
 	Leased uint64 `protobuf:"varint,8,opt,name=leased,proto3" json:"leased,omitempty"`

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <thread>
 #include <utility>
 
 #include "absl/synchronization/mutex.h"
@@ -145,8 +146,12 @@ class GrpcApiServer final : public ApiServer {
       EndStreams();
       if (acceptor_ != nullptr) acceptor_->Stop();
       env_.large_enqueues.Stop();
+      // Each waits until its slowest client has left, and the other's clients must not stay here meanwhile.
+      std::thread crowd([&] {
+        if (crowd_server_ != nullptr) crowd_server_->Shutdown(absl::ToChronoTime(deadline));
+      });
       server_->Shutdown(absl::ToChronoTime(deadline));
-      if (crowd_server_ != nullptr) crowd_server_->Shutdown(absl::ToChronoTime(deadline));
+      crowd.join();
       if (peer_server_ != nullptr) peer_server_->Shutdown(absl::ToChronoTime(deadline));
       server_.reset();
       crowd_server_.reset();

@@ -20,6 +20,7 @@ from fila.v1 import queue_pb2 as api, queue_pb2_grpc
 
 OWN_CONNECTION = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)]
 HTTP2_GREETING = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes.fromhex("000000 04 00 00000000")  # and empty settings
+GOAWAY = 7  # a kind of frame
 # Takes one task, and stays in its handler. No thread of it is inside gRPC then, as in a plain C++ or PHP program.
 BUSY_WORKER = """
 import ctypes, sys, grpc
@@ -88,6 +89,13 @@ class Slots(unittest.TestCase):
         self.addCleanup(worker.kill)
         self.assertEqual(worker.stdout.readline(), "a\n")
         return worker
+
+    def mute_connection(self):
+        """Answers nothing. Returns once the node has greeted it."""
+        connection = self.enterContext(socket.create_connection(("127.0.0.1", self.cluster.port(1)), PATIENCE_SECONDS))
+        connection.sendall(HTTP2_GREETING)
+        self.assertTrue(connection.recv(1, socket.MSG_PEEK))
+        return connection
 
     def task(self, task_id):
         survivor = min(2, len(self.cluster.ids))
@@ -206,12 +214,20 @@ class Slots(unittest.TestCase):
     def test_a_worker_keeps_its_task_on_a_node_with_so_many_connections_that_it_pings_seldom(self):
         self.begin(ids=(1,))
         for _ in range(250):
-            other = self.enterContext(socket.create_connection(("127.0.0.1", self.cluster.port(1))))
-            other.sendall(HTTP2_GREETING)
-            self.assertTrue(other.recv(1))
+            self.mute_connection()
         self.busy_worker()
         self.outlast("a", 16)
+
+    def test_a_node_that_stops_sends_all_its_connections_away_at_once(self):
+        self.cluster = self.enterContext(Cluster((1,)))
+        *_, last = [self.mute_connection() for _ in range(251)]
         self.cluster.stop(1)
+        kinds = []
+        with last.makefile("rb") as frames:
+            while GOAWAY not in kinds and (header := frames.read(9)):
+                kinds.append(header[3])
+                frames.read(int.from_bytes(header[:3]))
+        self.assertIn(GOAWAY, kinds)
 
     def test_a_frozen_worker_loses_its_task_and_gets_no_other_although_its_connection_is_open(self):
         self.begin(ids=(1,))

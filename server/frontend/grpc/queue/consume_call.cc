@@ -302,7 +302,7 @@ void ConsumeCall::OnPauseOver() {
 // A worker that is busy sends nothing but the answers to pings.
 void ConsumeCall::OnRenewed() {
   std::lock_guard lock(mutex_);
-  if (slots_ && !slots_->is_silent()) visit_.Hear();
+  if (slots_ && slots_->seems_alive()) visit_.Hear();
 }
 
 void ConsumeCall::AddTasks(storage::v1::LeaseOutcome&& outcome) {

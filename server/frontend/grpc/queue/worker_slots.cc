@@ -47,6 +47,11 @@ bool WorkerSlots::is_silent() const {
   return pulse.silence > pulse.answer_due_after();
 }
 
+bool WorkerSlots::seems_alive() const {
+  const Pulse pulse = pulse_();
+  return pulse.silence <= pulse.healthy_silence_max();
+}
+
 bool WorkerSlots::HasEnded() {
   std::ranges::move(keeper_->TakeEnded(stream_), std::back_inserter(ended_));
   return !ended_.empty();

@@ -33,6 +33,8 @@ class WorkerSlots {
 
   // Whether the answer to a ping is overdue. Such a worker reads nothing, and each task would cost an attempt there.
   bool is_silent() const;
+  // Whether it is no more silent than a worker can be in its handler.
+  bool seems_alive() const;
   bool stranded() const { return keeper_->stranded(); }
 
   void Fill(const storage::v1::LeaseOutcome& leased) { keeper_->Keep(stream_, leased); }
