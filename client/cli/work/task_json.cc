@@ -61,6 +61,7 @@ std::string TaskJson(const v1::LeasedTask& task) {
   if (task.has_lease_duration()) AppendString(json, R"(,"lease_duration":)", TimeUtil::ToString(task.lease_duration()));
   if (task.has_checkpoint()) AppendBytes(json, R"(,"checkpoint)", task.checkpoint());
   AppendString(json, R"(,"webhook_id":)", task.webhook_id());
+  absl::StrAppend(&json, R"(,"attempts_since_redrive":)", task.attempts_since_redrive());
   json += '}';
   return json;
 }
