@@ -2756,6 +2756,366 @@ func (x *ExtendLeaseResponse) GetResults() []*ExtendLeaseResult {
 	return nil
 }
 
+// One part of a Settle. Its `queue` must be empty, or that of the SettleRequest.
+type SettlePart struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What to do.
+	//
+	// Types that are valid to be assigned to Verdict:
+	//
+	//	*SettlePart_Ack
+	//	*SettlePart_Nack
+	//	*SettlePart_Extend
+	//	*SettlePart_Complete
+	Verdict       isSettlePart_Verdict `protobuf_oneof:"verdict"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SettlePart) Reset() {
+	*x = SettlePart{}
+	mi := &file_fila_v1_queue_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SettlePart) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SettlePart) ProtoMessage() {}
+
+func (x *SettlePart) ProtoReflect() protoreflect.Message {
+	mi := &file_fila_v1_queue_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SettlePart.ProtoReflect.Descriptor instead.
+func (*SettlePart) Descriptor() ([]byte, []int) {
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *SettlePart) GetVerdict() isSettlePart_Verdict {
+	if x != nil {
+		return x.Verdict
+	}
+	return nil
+}
+
+func (x *SettlePart) GetAck() *AckRequest {
+	if x != nil {
+		if x, ok := x.Verdict.(*SettlePart_Ack); ok {
+			return x.Ack
+		}
+	}
+	return nil
+}
+
+func (x *SettlePart) GetNack() *NackRequest {
+	if x != nil {
+		if x, ok := x.Verdict.(*SettlePart_Nack); ok {
+			return x.Nack
+		}
+	}
+	return nil
+}
+
+func (x *SettlePart) GetExtend() *ExtendLeaseRequest {
+	if x != nil {
+		if x, ok := x.Verdict.(*SettlePart_Extend); ok {
+			return x.Extend
+		}
+	}
+	return nil
+}
+
+func (x *SettlePart) GetComplete() *CompleteAndEnqueueRequest {
+	if x != nil {
+		if x, ok := x.Verdict.(*SettlePart_Complete); ok {
+			return x.Complete
+		}
+	}
+	return nil
+}
+
+type isSettlePart_Verdict interface {
+	isSettlePart_Verdict()
+}
+
+type SettlePart_Ack struct {
+	// Finishes tasks.
+	Ack *AckRequest `protobuf:"bytes,1,opt,name=ack,proto3,oneof"`
+}
+
+type SettlePart_Nack struct {
+	// Returns tasks to the queue.
+	Nack *NackRequest `protobuf:"bytes,2,opt,name=nack,proto3,oneof"`
+}
+
+type SettlePart_Extend struct {
+	// Extends leases, and saves their checkpoints.
+	Extend *ExtendLeaseRequest `protobuf:"bytes,3,opt,name=extend,proto3,oneof"`
+}
+
+type SettlePart_Complete struct {
+	// Finishes a task and adds the next ones.
+	Complete *CompleteAndEnqueueRequest `protobuf:"bytes,4,opt,name=complete,proto3,oneof"`
+}
+
+func (*SettlePart_Ack) isSettlePart_Verdict() {}
+
+func (*SettlePart_Nack) isSettlePart_Verdict() {}
+
+func (*SettlePart_Extend) isSettlePart_Verdict() {}
+
+func (*SettlePart_Complete) isSettlePart_Verdict() {}
+
+// Settles tasks.
+type SettleRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty means "default".
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// 1-1,000 parts. Together they can have 1,000 leases, 1,000 follow-up tasks and 4 MiB.
+	Parts         []*SettlePart `protobuf:"bytes,2,rep,name=parts,proto3" json:"parts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SettleRequest) Reset() {
+	*x = SettleRequest{}
+	mi := &file_fila_v1_queue_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SettleRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SettleRequest) ProtoMessage() {}
+
+func (x *SettleRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_fila_v1_queue_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SettleRequest.ProtoReflect.Descriptor instead.
+func (*SettleRequest) Descriptor() ([]byte, []int) {
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *SettleRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *SettleRequest) GetParts() []*SettlePart {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
+// The outcome for one part.
+type SettleResult struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The answer that the part would have got as a call.
+	//
+	// Types that are valid to be assigned to Result:
+	//
+	//	*SettleResult_Ack
+	//	*SettleResult_Nack
+	//	*SettleResult_Extend
+	//	*SettleResult_Complete
+	//	*SettleResult_Error
+	Result        isSettleResult_Result `protobuf_oneof:"result"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SettleResult) Reset() {
+	*x = SettleResult{}
+	mi := &file_fila_v1_queue_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SettleResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SettleResult) ProtoMessage() {}
+
+func (x *SettleResult) ProtoReflect() protoreflect.Message {
+	mi := &file_fila_v1_queue_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SettleResult.ProtoReflect.Descriptor instead.
+func (*SettleResult) Descriptor() ([]byte, []int) {
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *SettleResult) GetResult() isSettleResult_Result {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *SettleResult) GetAck() *AckResponse {
+	if x != nil {
+		if x, ok := x.Result.(*SettleResult_Ack); ok {
+			return x.Ack
+		}
+	}
+	return nil
+}
+
+func (x *SettleResult) GetNack() *NackResponse {
+	if x != nil {
+		if x, ok := x.Result.(*SettleResult_Nack); ok {
+			return x.Nack
+		}
+	}
+	return nil
+}
+
+func (x *SettleResult) GetExtend() *ExtendLeaseResponse {
+	if x != nil {
+		if x, ok := x.Result.(*SettleResult_Extend); ok {
+			return x.Extend
+		}
+	}
+	return nil
+}
+
+func (x *SettleResult) GetComplete() *CompleteAndEnqueueResponse {
+	if x != nil {
+		if x, ok := x.Result.(*SettleResult_Complete); ok {
+			return x.Complete
+		}
+	}
+	return nil
+}
+
+func (x *SettleResult) GetError() *status.Status {
+	if x != nil {
+		if x, ok := x.Result.(*SettleResult_Error); ok {
+			return x.Error
+		}
+	}
+	return nil
+}
+
+type isSettleResult_Result interface {
+	isSettleResult_Result()
+}
+
+type SettleResult_Ack struct {
+	// Answers `ack`.
+	Ack *AckResponse `protobuf:"bytes,1,opt,name=ack,proto3,oneof"`
+}
+
+type SettleResult_Nack struct {
+	// Answers `nack`.
+	Nack *NackResponse `protobuf:"bytes,2,opt,name=nack,proto3,oneof"`
+}
+
+type SettleResult_Extend struct {
+	// Answers `extend`.
+	Extend *ExtendLeaseResponse `protobuf:"bytes,3,opt,name=extend,proto3,oneof"`
+}
+
+type SettleResult_Complete struct {
+	// Answers `complete`.
+	Complete *CompleteAndEnqueueResponse `protobuf:"bytes,4,opt,name=complete,proto3,oneof"`
+}
+
+type SettleResult_Error struct {
+	// The part has failed. Treat it like a call that failed with this status.
+	Error *status.Status `protobuf:"bytes,5,opt,name=error,proto3,oneof"`
+}
+
+func (*SettleResult_Ack) isSettleResult_Result() {}
+
+func (*SettleResult_Nack) isSettleResult_Result() {}
+
+func (*SettleResult_Extend) isSettleResult_Result() {}
+
+func (*SettleResult_Complete) isSettleResult_Result() {}
+
+func (*SettleResult_Error) isSettleResult_Result() {}
+
+// Answers Settle.
+type SettleResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One per part, in the order of the request.
+	Results       []*SettleResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SettleResponse) Reset() {
+	*x = SettleResponse{}
+	mi := &file_fila_v1_queue_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SettleResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SettleResponse) ProtoMessage() {}
+
+func (x *SettleResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_fila_v1_queue_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SettleResponse.ProtoReflect.Descriptor instead.
+func (*SettleResponse) Descriptor() ([]byte, []int) {
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *SettleResponse) GetResults() []*SettleResult {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
 // Revokes tasks.
 type RevokeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2769,7 +3129,7 @@ type RevokeRequest struct {
 
 func (x *RevokeRequest) Reset() {
 	*x = RevokeRequest{}
-	mi := &file_fila_v1_queue_proto_msgTypes[30]
+	mi := &file_fila_v1_queue_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2781,7 +3141,7 @@ func (x *RevokeRequest) String() string {
 func (*RevokeRequest) ProtoMessage() {}
 
 func (x *RevokeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_queue_proto_msgTypes[30]
+	mi := &file_fila_v1_queue_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2794,7 +3154,7 @@ func (x *RevokeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeRequest.ProtoReflect.Descriptor instead.
 func (*RevokeRequest) Descriptor() ([]byte, []int) {
-	return file_fila_v1_queue_proto_rawDescGZIP(), []int{30}
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RevokeRequest) GetScope() string {
@@ -2824,7 +3184,7 @@ type RevokeResponse struct {
 
 func (x *RevokeResponse) Reset() {
 	*x = RevokeResponse{}
-	mi := &file_fila_v1_queue_proto_msgTypes[31]
+	mi := &file_fila_v1_queue_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2836,7 +3196,7 @@ func (x *RevokeResponse) String() string {
 func (*RevokeResponse) ProtoMessage() {}
 
 func (x *RevokeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_queue_proto_msgTypes[31]
+	mi := &file_fila_v1_queue_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2849,7 +3209,7 @@ func (x *RevokeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeResponse.ProtoReflect.Descriptor instead.
 func (*RevokeResponse) Descriptor() ([]byte, []int) {
-	return file_fila_v1_queue_proto_rawDescGZIP(), []int{31}
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RevokeResponse) GetMore() bool {
@@ -2879,7 +3239,7 @@ type RevocableTask struct {
 
 func (x *RevocableTask) Reset() {
 	*x = RevocableTask{}
-	mi := &file_fila_v1_queue_proto_msgTypes[32]
+	mi := &file_fila_v1_queue_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2891,7 +3251,7 @@ func (x *RevocableTask) String() string {
 func (*RevocableTask) ProtoMessage() {}
 
 func (x *RevocableTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_queue_proto_msgTypes[32]
+	mi := &file_fila_v1_queue_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2904,7 +3264,7 @@ func (x *RevocableTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevocableTask.ProtoReflect.Descriptor instead.
 func (*RevocableTask) Descriptor() ([]byte, []int) {
-	return file_fila_v1_queue_proto_rawDescGZIP(), []int{32}
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RevocableTask) GetTaskId() string {
@@ -2936,7 +3296,7 @@ type CheckRevokedRequest struct {
 
 func (x *CheckRevokedRequest) Reset() {
 	*x = CheckRevokedRequest{}
-	mi := &file_fila_v1_queue_proto_msgTypes[33]
+	mi := &file_fila_v1_queue_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2948,7 +3308,7 @@ func (x *CheckRevokedRequest) String() string {
 func (*CheckRevokedRequest) ProtoMessage() {}
 
 func (x *CheckRevokedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_queue_proto_msgTypes[33]
+	mi := &file_fila_v1_queue_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2961,7 +3321,7 @@ func (x *CheckRevokedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRevokedRequest.ProtoReflect.Descriptor instead.
 func (*CheckRevokedRequest) Descriptor() ([]byte, []int) {
-	return file_fila_v1_queue_proto_rawDescGZIP(), []int{33}
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CheckRevokedRequest) GetQueue() string {
@@ -2997,7 +3357,7 @@ type CheckRevokedResponse struct {
 
 func (x *CheckRevokedResponse) Reset() {
 	*x = CheckRevokedResponse{}
-	mi := &file_fila_v1_queue_proto_msgTypes[34]
+	mi := &file_fila_v1_queue_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3009,7 +3369,7 @@ func (x *CheckRevokedResponse) String() string {
 func (*CheckRevokedResponse) ProtoMessage() {}
 
 func (x *CheckRevokedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_queue_proto_msgTypes[34]
+	mi := &file_fila_v1_queue_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3022,7 +3382,7 @@ func (x *CheckRevokedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRevokedResponse.ProtoReflect.Descriptor instead.
 func (*CheckRevokedResponse) Descriptor() ([]byte, []int) {
-	return file_fila_v1_queue_proto_rawDescGZIP(), []int{34}
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *CheckRevokedResponse) GetRevokeTimes() map[string]*timestamppb.Timestamp {
@@ -3061,7 +3421,7 @@ type ConsumeStart struct {
 
 func (x *ConsumeStart) Reset() {
 	*x = ConsumeStart{}
-	mi := &file_fila_v1_queue_proto_msgTypes[35]
+	mi := &file_fila_v1_queue_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3073,7 +3433,7 @@ func (x *ConsumeStart) String() string {
 func (*ConsumeStart) ProtoMessage() {}
 
 func (x *ConsumeStart) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_queue_proto_msgTypes[35]
+	mi := &file_fila_v1_queue_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3086,7 +3446,7 @@ func (x *ConsumeStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumeStart.ProtoReflect.Descriptor instead.
 func (*ConsumeStart) Descriptor() ([]byte, []int) {
-	return file_fila_v1_queue_proto_rawDescGZIP(), []int{35}
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ConsumeStart) GetQueue() string {
@@ -3169,7 +3529,7 @@ type ConsumeRequest struct {
 
 func (x *ConsumeRequest) Reset() {
 	*x = ConsumeRequest{}
-	mi := &file_fila_v1_queue_proto_msgTypes[36]
+	mi := &file_fila_v1_queue_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3181,7 +3541,7 @@ func (x *ConsumeRequest) String() string {
 func (*ConsumeRequest) ProtoMessage() {}
 
 func (x *ConsumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_queue_proto_msgTypes[36]
+	mi := &file_fila_v1_queue_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3194,7 +3554,7 @@ func (x *ConsumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumeRequest.ProtoReflect.Descriptor instead.
 func (*ConsumeRequest) Descriptor() ([]byte, []int) {
-	return file_fila_v1_queue_proto_rawDescGZIP(), []int{36}
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ConsumeRequest) GetStart() *ConsumeStart {
@@ -3307,7 +3667,7 @@ type EndedLease struct {
 
 func (x *EndedLease) Reset() {
 	*x = EndedLease{}
-	mi := &file_fila_v1_queue_proto_msgTypes[37]
+	mi := &file_fila_v1_queue_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3319,7 +3679,7 @@ func (x *EndedLease) String() string {
 func (*EndedLease) ProtoMessage() {}
 
 func (x *EndedLease) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_queue_proto_msgTypes[37]
+	mi := &file_fila_v1_queue_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3332,7 +3692,7 @@ func (x *EndedLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedLease.ProtoReflect.Descriptor instead.
 func (*EndedLease) Descriptor() ([]byte, []int) {
-	return file_fila_v1_queue_proto_rawDescGZIP(), []int{37}
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *EndedLease) GetTaskId() string {
@@ -3380,7 +3740,7 @@ type ConsumeResponse struct {
 
 func (x *ConsumeResponse) Reset() {
 	*x = ConsumeResponse{}
-	mi := &file_fila_v1_queue_proto_msgTypes[38]
+	mi := &file_fila_v1_queue_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3392,7 +3752,7 @@ func (x *ConsumeResponse) String() string {
 func (*ConsumeResponse) ProtoMessage() {}
 
 func (x *ConsumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fila_v1_queue_proto_msgTypes[38]
+	mi := &file_fila_v1_queue_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3405,7 +3765,7 @@ func (x *ConsumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumeResponse.ProtoReflect.Descriptor instead.
 func (*ConsumeResponse) Descriptor() ([]byte, []int) {
-	return file_fila_v1_queue_proto_rawDescGZIP(), []int{38}
+	return file_fila_v1_queue_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ConsumeResponse) GetTasks() []*LeasedTask {
@@ -3723,7 +4083,26 @@ const file_fila_v1_queue_proto_rawDesc = "" +
 	"\x10checkpoint_saved\x18\x04 \x01(\bH\x00R\x0fcheckpointSaved\x88\x01\x01B\x13\n" +
 	"\x11_checkpoint_saved\"K\n" +
 	"\x13ExtendLeaseResponse\x124\n" +
-	"\aresults\x18\x01 \x03(\v2\x1a.fila.v1.ExtendLeaseResultR\aresults\"9\n" +
+	"\aresults\x18\x01 \x03(\v2\x1a.fila.v1.ExtendLeaseResultR\aresults\"\xe5\x01\n" +
+	"\n" +
+	"SettlePart\x12'\n" +
+	"\x03ack\x18\x01 \x01(\v2\x13.fila.v1.AckRequestH\x00R\x03ack\x12*\n" +
+	"\x04nack\x18\x02 \x01(\v2\x14.fila.v1.NackRequestH\x00R\x04nack\x125\n" +
+	"\x06extend\x18\x03 \x01(\v2\x1b.fila.v1.ExtendLeaseRequestH\x00R\x06extend\x12@\n" +
+	"\bcomplete\x18\x04 \x01(\v2\".fila.v1.CompleteAndEnqueueRequestH\x00R\bcompleteB\t\n" +
+	"\averdict\"P\n" +
+	"\rSettleRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12)\n" +
+	"\x05parts\x18\x02 \x03(\v2\x13.fila.v1.SettlePartR\x05parts\"\x96\x02\n" +
+	"\fSettleResult\x12(\n" +
+	"\x03ack\x18\x01 \x01(\v2\x14.fila.v1.AckResponseH\x00R\x03ack\x12+\n" +
+	"\x04nack\x18\x02 \x01(\v2\x15.fila.v1.NackResponseH\x00R\x04nack\x126\n" +
+	"\x06extend\x18\x03 \x01(\v2\x1c.fila.v1.ExtendLeaseResponseH\x00R\x06extend\x12A\n" +
+	"\bcomplete\x18\x04 \x01(\v2#.fila.v1.CompleteAndEnqueueResponseH\x00R\bcomplete\x12*\n" +
+	"\x05error\x18\x05 \x01(\v2\x12.google.rpc.StatusH\x00R\x05errorB\b\n" +
+	"\x06result\"A\n" +
+	"\x0eSettleResponse\x12/\n" +
+	"\aresults\x18\x01 \x03(\v2\x15.fila.v1.SettleResultR\aresults\"9\n" +
 	"\rRevokeRequest\x12\x14\n" +
 	"\x05scope\x18\x01 \x01(\tR\x05scope\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\"<\n" +
@@ -3799,7 +4178,7 @@ const file_fila_v1_queue_proto_rawDesc = "" +
 	"\x15LEASE_END_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13LEASE_END_CANCELLED\x10\x01\x12\x17\n" +
 	"\x13LEASE_END_TIMED_OUT\x10\x02\x12\x12\n" +
-	"\x0eLEASE_END_LOST\x10\x032\xc6\x06\n" +
+	"\x0eLEASE_END_LOST\x10\x032\x81\a\n" +
 	"\fQueueService\x12<\n" +
 	"\aEnqueue\x12\x17.fila.v1.EnqueueRequest\x1a\x18.fila.v1.EnqueueResponse\x12K\n" +
 	"\fEnqueueBatch\x12\x1c.fila.v1.EnqueueBatchRequest\x1a\x1d.fila.v1.EnqueueBatchResponse\x12R\n" +
@@ -3811,6 +4190,7 @@ const file_fila_v1_queue_proto_rawDesc = "" +
 	"\bWaitTask\x12\x18.fila.v1.WaitTaskRequest\x1a\x19.fila.v1.WaitTaskResponse\x123\n" +
 	"\x04Nack\x12\x14.fila.v1.NackRequest\x1a\x15.fila.v1.NackResponse\x12H\n" +
 	"\vExtendLease\x12\x1b.fila.v1.ExtendLeaseRequest\x1a\x1c.fila.v1.ExtendLeaseResponse\x129\n" +
+	"\x06Settle\x12\x16.fila.v1.SettleRequest\x1a\x17.fila.v1.SettleResponse\x129\n" +
 	"\x06Revoke\x12\x16.fila.v1.RevokeRequest\x1a\x17.fila.v1.RevokeResponse\x12K\n" +
 	"\fCheckRevoked\x12\x1c.fila.v1.CheckRevokedRequest\x1a\x1d.fila.v1.CheckRevokedResponseb\x06proto3"
 
@@ -3827,7 +4207,7 @@ func file_fila_v1_queue_proto_rawDescGZIP() []byte {
 }
 
 var file_fila_v1_queue_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_fila_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
+var file_fila_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_fila_v1_queue_proto_goTypes = []any{
 	(FirstTaskState)(0),                // 0: fila.v1.FirstTaskState
 	(AckStatus)(0),                     // 1: fila.v1.AckStatus
@@ -3863,49 +4243,53 @@ var file_fila_v1_queue_proto_goTypes = []any{
 	(*ExtendLeaseRequest)(nil),         // 31: fila.v1.ExtendLeaseRequest
 	(*ExtendLeaseResult)(nil),          // 32: fila.v1.ExtendLeaseResult
 	(*ExtendLeaseResponse)(nil),        // 33: fila.v1.ExtendLeaseResponse
-	(*RevokeRequest)(nil),              // 34: fila.v1.RevokeRequest
-	(*RevokeResponse)(nil),             // 35: fila.v1.RevokeResponse
-	(*RevocableTask)(nil),              // 36: fila.v1.RevocableTask
-	(*CheckRevokedRequest)(nil),        // 37: fila.v1.CheckRevokedRequest
-	(*CheckRevokedResponse)(nil),       // 38: fila.v1.CheckRevokedResponse
-	(*ConsumeStart)(nil),               // 39: fila.v1.ConsumeStart
-	(*ConsumeRequest)(nil),             // 40: fila.v1.ConsumeRequest
-	(*EndedLease)(nil),                 // 41: fila.v1.EndedLease
-	(*ConsumeResponse)(nil),            // 42: fila.v1.ConsumeResponse
-	nil,                                // 43: fila.v1.NewTask.HeadersEntry
-	nil,                                // 44: fila.v1.LeasedTask.HeadersEntry
-	nil,                                // 45: fila.v1.CheckRevokedResponse.RevokeTimesEntry
-	(*durationpb.Duration)(nil),        // 46: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),      // 47: google.protobuf.Timestamp
-	(*status.Status)(nil),              // 48: google.rpc.Status
+	(*SettlePart)(nil),                 // 34: fila.v1.SettlePart
+	(*SettleRequest)(nil),              // 35: fila.v1.SettleRequest
+	(*SettleResult)(nil),               // 36: fila.v1.SettleResult
+	(*SettleResponse)(nil),             // 37: fila.v1.SettleResponse
+	(*RevokeRequest)(nil),              // 38: fila.v1.RevokeRequest
+	(*RevokeResponse)(nil),             // 39: fila.v1.RevokeResponse
+	(*RevocableTask)(nil),              // 40: fila.v1.RevocableTask
+	(*CheckRevokedRequest)(nil),        // 41: fila.v1.CheckRevokedRequest
+	(*CheckRevokedResponse)(nil),       // 42: fila.v1.CheckRevokedResponse
+	(*ConsumeStart)(nil),               // 43: fila.v1.ConsumeStart
+	(*ConsumeRequest)(nil),             // 44: fila.v1.ConsumeRequest
+	(*EndedLease)(nil),                 // 45: fila.v1.EndedLease
+	(*ConsumeResponse)(nil),            // 46: fila.v1.ConsumeResponse
+	nil,                                // 47: fila.v1.NewTask.HeadersEntry
+	nil,                                // 48: fila.v1.LeasedTask.HeadersEntry
+	nil,                                // 49: fila.v1.CheckRevokedResponse.RevokeTimesEntry
+	(*durationpb.Duration)(nil),        // 50: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),      // 51: google.protobuf.Timestamp
+	(*status.Status)(nil),              // 52: google.rpc.Status
 }
 var file_fila_v1_queue_proto_depIdxs = []int32{
-	43, // 0: fila.v1.NewTask.headers:type_name -> fila.v1.NewTask.HeadersEntry
-	46, // 1: fila.v1.NewTask.delay:type_name -> google.protobuf.Duration
-	47, // 2: fila.v1.NewTask.deliver_at:type_name -> google.protobuf.Timestamp
-	46, // 3: fila.v1.NewTask.ttl:type_name -> google.protobuf.Duration
-	46, // 4: fila.v1.NewTask.time_limit:type_name -> google.protobuf.Duration
-	46, // 5: fila.v1.NewTask.max_delay:type_name -> google.protobuf.Duration
+	47, // 0: fila.v1.NewTask.headers:type_name -> fila.v1.NewTask.HeadersEntry
+	50, // 1: fila.v1.NewTask.delay:type_name -> google.protobuf.Duration
+	51, // 2: fila.v1.NewTask.deliver_at:type_name -> google.protobuf.Timestamp
+	50, // 3: fila.v1.NewTask.ttl:type_name -> google.protobuf.Duration
+	50, // 4: fila.v1.NewTask.time_limit:type_name -> google.protobuf.Duration
+	50, // 5: fila.v1.NewTask.max_delay:type_name -> google.protobuf.Duration
 	0,  // 6: fila.v1.Receipt.first_state:type_name -> fila.v1.FirstTaskState
 	5,  // 7: fila.v1.Receipt.warning:type_name -> fila.v1.TaskWarning
 	4,  // 8: fila.v1.EnqueueRequest.task:type_name -> fila.v1.NewTask
 	6,  // 9: fila.v1.EnqueueResponse.receipt:type_name -> fila.v1.Receipt
 	4,  // 10: fila.v1.EnqueueBatchRequest.tasks:type_name -> fila.v1.NewTask
 	6,  // 11: fila.v1.EnqueueResult.receipt:type_name -> fila.v1.Receipt
-	48, // 12: fila.v1.EnqueueResult.error:type_name -> google.rpc.Status
+	52, // 12: fila.v1.EnqueueResult.error:type_name -> google.rpc.Status
 	10, // 13: fila.v1.EnqueueBatchResponse.results:type_name -> fila.v1.EnqueueResult
 	4,  // 14: fila.v1.EnqueueStreamRequest.tasks:type_name -> fila.v1.NewTask
 	10, // 15: fila.v1.EnqueueStreamResult.result:type_name -> fila.v1.EnqueueResult
 	13, // 16: fila.v1.EnqueueStreamResponse.results:type_name -> fila.v1.EnqueueStreamResult
 	13, // 17: fila.v1.EnqueueStreamResponse.warned:type_name -> fila.v1.EnqueueStreamResult
-	46, // 18: fila.v1.DequeueRequest.wait:type_name -> google.protobuf.Duration
-	46, // 19: fila.v1.DequeueRequest.lease_duration:type_name -> google.protobuf.Duration
+	50, // 18: fila.v1.DequeueRequest.wait:type_name -> google.protobuf.Duration
+	50, // 19: fila.v1.DequeueRequest.lease_duration:type_name -> google.protobuf.Duration
 	15, // 20: fila.v1.DequeueRequest.worker_info:type_name -> fila.v1.WorkerInfo
-	44, // 21: fila.v1.LeasedTask.headers:type_name -> fila.v1.LeasedTask.HeadersEntry
-	47, // 22: fila.v1.LeasedTask.lease_deadline:type_name -> google.protobuf.Timestamp
-	47, // 23: fila.v1.LeasedTask.enqueue_time:type_name -> google.protobuf.Timestamp
-	46, // 24: fila.v1.LeasedTask.time_limit:type_name -> google.protobuf.Duration
-	46, // 25: fila.v1.LeasedTask.lease_duration:type_name -> google.protobuf.Duration
+	48, // 21: fila.v1.LeasedTask.headers:type_name -> fila.v1.LeasedTask.HeadersEntry
+	51, // 22: fila.v1.LeasedTask.lease_deadline:type_name -> google.protobuf.Timestamp
+	51, // 23: fila.v1.LeasedTask.enqueue_time:type_name -> google.protobuf.Timestamp
+	50, // 24: fila.v1.LeasedTask.time_limit:type_name -> google.protobuf.Duration
+	50, // 25: fila.v1.LeasedTask.lease_duration:type_name -> google.protobuf.Duration
 	17, // 26: fila.v1.DequeueResponse.tasks:type_name -> fila.v1.LeasedTask
 	19, // 27: fila.v1.LeaseRef.progress:type_name -> fila.v1.Progress
 	20, // 28: fila.v1.AckRequest.leases:type_name -> fila.v1.LeaseRef
@@ -3915,65 +4299,78 @@ var file_fila_v1_queue_proto_depIdxs = []int32{
 	7,  // 32: fila.v1.CompleteAndEnqueueRequest.follow_ups:type_name -> fila.v1.EnqueueRequest
 	1,  // 33: fila.v1.CompleteAndEnqueueResponse.status:type_name -> fila.v1.AckStatus
 	6,  // 34: fila.v1.CompleteAndEnqueueResponse.receipts:type_name -> fila.v1.Receipt
-	46, // 35: fila.v1.WaitTaskRequest.wait:type_name -> google.protobuf.Duration
+	50, // 35: fila.v1.WaitTaskRequest.wait:type_name -> google.protobuf.Duration
 	2,  // 36: fila.v1.WaitTaskResponse.end:type_name -> fila.v1.TaskEnd
-	46, // 37: fila.v1.WaitTaskResponse.age:type_name -> google.protobuf.Duration
+	50, // 37: fila.v1.WaitTaskResponse.age:type_name -> google.protobuf.Duration
 	20, // 38: fila.v1.NackRequest.leases:type_name -> fila.v1.LeaseRef
-	46, // 39: fila.v1.NackRequest.delay:type_name -> google.protobuf.Duration
+	50, // 39: fila.v1.NackRequest.delay:type_name -> google.protobuf.Duration
 	1,  // 40: fila.v1.NackResult.status:type_name -> fila.v1.AckStatus
 	29, // 41: fila.v1.NackResponse.results:type_name -> fila.v1.NackResult
 	20, // 42: fila.v1.ExtendLeaseRequest.leases:type_name -> fila.v1.LeaseRef
-	46, // 43: fila.v1.ExtendLeaseRequest.lease_duration:type_name -> google.protobuf.Duration
+	50, // 43: fila.v1.ExtendLeaseRequest.lease_duration:type_name -> google.protobuf.Duration
 	15, // 44: fila.v1.ExtendLeaseRequest.worker_info:type_name -> fila.v1.WorkerInfo
 	1,  // 45: fila.v1.ExtendLeaseResult.status:type_name -> fila.v1.AckStatus
-	47, // 46: fila.v1.ExtendLeaseResult.lease_deadline:type_name -> google.protobuf.Timestamp
+	51, // 46: fila.v1.ExtendLeaseResult.lease_deadline:type_name -> google.protobuf.Timestamp
 	32, // 47: fila.v1.ExtendLeaseResponse.results:type_name -> fila.v1.ExtendLeaseResult
-	36, // 48: fila.v1.CheckRevokedRequest.tasks:type_name -> fila.v1.RevocableTask
-	45, // 49: fila.v1.CheckRevokedResponse.revoke_times:type_name -> fila.v1.CheckRevokedResponse.RevokeTimesEntry
-	46, // 50: fila.v1.ConsumeStart.lease_duration:type_name -> google.protobuf.Duration
-	15, // 51: fila.v1.ConsumeStart.worker_info:type_name -> fila.v1.WorkerInfo
-	20, // 52: fila.v1.ConsumeStart.held:type_name -> fila.v1.LeaseRef
-	39, // 53: fila.v1.ConsumeRequest.start:type_name -> fila.v1.ConsumeStart
-	21, // 54: fila.v1.ConsumeRequest.ack:type_name -> fila.v1.AckRequest
-	28, // 55: fila.v1.ConsumeRequest.nack:type_name -> fila.v1.NackRequest
-	31, // 56: fila.v1.ConsumeRequest.extend:type_name -> fila.v1.ExtendLeaseRequest
-	3,  // 57: fila.v1.EndedLease.reason:type_name -> fila.v1.LeaseEnd
-	17, // 58: fila.v1.ConsumeResponse.tasks:type_name -> fila.v1.LeasedTask
-	23, // 59: fila.v1.ConsumeResponse.ack:type_name -> fila.v1.AckResponse
-	30, // 60: fila.v1.ConsumeResponse.nack:type_name -> fila.v1.NackResponse
-	33, // 61: fila.v1.ConsumeResponse.extend:type_name -> fila.v1.ExtendLeaseResponse
-	48, // 62: fila.v1.ConsumeResponse.error:type_name -> google.rpc.Status
-	41, // 63: fila.v1.ConsumeResponse.ended:type_name -> fila.v1.EndedLease
-	47, // 64: fila.v1.CheckRevokedResponse.RevokeTimesEntry.value:type_name -> google.protobuf.Timestamp
-	7,  // 65: fila.v1.QueueService.Enqueue:input_type -> fila.v1.EnqueueRequest
-	9,  // 66: fila.v1.QueueService.EnqueueBatch:input_type -> fila.v1.EnqueueBatchRequest
-	12, // 67: fila.v1.QueueService.EnqueueStream:input_type -> fila.v1.EnqueueStreamRequest
-	16, // 68: fila.v1.QueueService.Dequeue:input_type -> fila.v1.DequeueRequest
-	40, // 69: fila.v1.QueueService.Consume:input_type -> fila.v1.ConsumeRequest
-	21, // 70: fila.v1.QueueService.Ack:input_type -> fila.v1.AckRequest
-	24, // 71: fila.v1.QueueService.CompleteAndEnqueue:input_type -> fila.v1.CompleteAndEnqueueRequest
-	26, // 72: fila.v1.QueueService.WaitTask:input_type -> fila.v1.WaitTaskRequest
-	28, // 73: fila.v1.QueueService.Nack:input_type -> fila.v1.NackRequest
-	31, // 74: fila.v1.QueueService.ExtendLease:input_type -> fila.v1.ExtendLeaseRequest
-	34, // 75: fila.v1.QueueService.Revoke:input_type -> fila.v1.RevokeRequest
-	37, // 76: fila.v1.QueueService.CheckRevoked:input_type -> fila.v1.CheckRevokedRequest
-	8,  // 77: fila.v1.QueueService.Enqueue:output_type -> fila.v1.EnqueueResponse
-	11, // 78: fila.v1.QueueService.EnqueueBatch:output_type -> fila.v1.EnqueueBatchResponse
-	14, // 79: fila.v1.QueueService.EnqueueStream:output_type -> fila.v1.EnqueueStreamResponse
-	18, // 80: fila.v1.QueueService.Dequeue:output_type -> fila.v1.DequeueResponse
-	42, // 81: fila.v1.QueueService.Consume:output_type -> fila.v1.ConsumeResponse
-	23, // 82: fila.v1.QueueService.Ack:output_type -> fila.v1.AckResponse
-	25, // 83: fila.v1.QueueService.CompleteAndEnqueue:output_type -> fila.v1.CompleteAndEnqueueResponse
-	27, // 84: fila.v1.QueueService.WaitTask:output_type -> fila.v1.WaitTaskResponse
-	30, // 85: fila.v1.QueueService.Nack:output_type -> fila.v1.NackResponse
-	33, // 86: fila.v1.QueueService.ExtendLease:output_type -> fila.v1.ExtendLeaseResponse
-	35, // 87: fila.v1.QueueService.Revoke:output_type -> fila.v1.RevokeResponse
-	38, // 88: fila.v1.QueueService.CheckRevoked:output_type -> fila.v1.CheckRevokedResponse
-	77, // [77:89] is the sub-list for method output_type
-	65, // [65:77] is the sub-list for method input_type
-	65, // [65:65] is the sub-list for extension type_name
-	65, // [65:65] is the sub-list for extension extendee
-	0,  // [0:65] is the sub-list for field type_name
+	21, // 48: fila.v1.SettlePart.ack:type_name -> fila.v1.AckRequest
+	28, // 49: fila.v1.SettlePart.nack:type_name -> fila.v1.NackRequest
+	31, // 50: fila.v1.SettlePart.extend:type_name -> fila.v1.ExtendLeaseRequest
+	24, // 51: fila.v1.SettlePart.complete:type_name -> fila.v1.CompleteAndEnqueueRequest
+	34, // 52: fila.v1.SettleRequest.parts:type_name -> fila.v1.SettlePart
+	23, // 53: fila.v1.SettleResult.ack:type_name -> fila.v1.AckResponse
+	30, // 54: fila.v1.SettleResult.nack:type_name -> fila.v1.NackResponse
+	33, // 55: fila.v1.SettleResult.extend:type_name -> fila.v1.ExtendLeaseResponse
+	25, // 56: fila.v1.SettleResult.complete:type_name -> fila.v1.CompleteAndEnqueueResponse
+	52, // 57: fila.v1.SettleResult.error:type_name -> google.rpc.Status
+	36, // 58: fila.v1.SettleResponse.results:type_name -> fila.v1.SettleResult
+	40, // 59: fila.v1.CheckRevokedRequest.tasks:type_name -> fila.v1.RevocableTask
+	49, // 60: fila.v1.CheckRevokedResponse.revoke_times:type_name -> fila.v1.CheckRevokedResponse.RevokeTimesEntry
+	50, // 61: fila.v1.ConsumeStart.lease_duration:type_name -> google.protobuf.Duration
+	15, // 62: fila.v1.ConsumeStart.worker_info:type_name -> fila.v1.WorkerInfo
+	20, // 63: fila.v1.ConsumeStart.held:type_name -> fila.v1.LeaseRef
+	43, // 64: fila.v1.ConsumeRequest.start:type_name -> fila.v1.ConsumeStart
+	21, // 65: fila.v1.ConsumeRequest.ack:type_name -> fila.v1.AckRequest
+	28, // 66: fila.v1.ConsumeRequest.nack:type_name -> fila.v1.NackRequest
+	31, // 67: fila.v1.ConsumeRequest.extend:type_name -> fila.v1.ExtendLeaseRequest
+	3,  // 68: fila.v1.EndedLease.reason:type_name -> fila.v1.LeaseEnd
+	17, // 69: fila.v1.ConsumeResponse.tasks:type_name -> fila.v1.LeasedTask
+	23, // 70: fila.v1.ConsumeResponse.ack:type_name -> fila.v1.AckResponse
+	30, // 71: fila.v1.ConsumeResponse.nack:type_name -> fila.v1.NackResponse
+	33, // 72: fila.v1.ConsumeResponse.extend:type_name -> fila.v1.ExtendLeaseResponse
+	52, // 73: fila.v1.ConsumeResponse.error:type_name -> google.rpc.Status
+	45, // 74: fila.v1.ConsumeResponse.ended:type_name -> fila.v1.EndedLease
+	51, // 75: fila.v1.CheckRevokedResponse.RevokeTimesEntry.value:type_name -> google.protobuf.Timestamp
+	7,  // 76: fila.v1.QueueService.Enqueue:input_type -> fila.v1.EnqueueRequest
+	9,  // 77: fila.v1.QueueService.EnqueueBatch:input_type -> fila.v1.EnqueueBatchRequest
+	12, // 78: fila.v1.QueueService.EnqueueStream:input_type -> fila.v1.EnqueueStreamRequest
+	16, // 79: fila.v1.QueueService.Dequeue:input_type -> fila.v1.DequeueRequest
+	44, // 80: fila.v1.QueueService.Consume:input_type -> fila.v1.ConsumeRequest
+	21, // 81: fila.v1.QueueService.Ack:input_type -> fila.v1.AckRequest
+	24, // 82: fila.v1.QueueService.CompleteAndEnqueue:input_type -> fila.v1.CompleteAndEnqueueRequest
+	26, // 83: fila.v1.QueueService.WaitTask:input_type -> fila.v1.WaitTaskRequest
+	28, // 84: fila.v1.QueueService.Nack:input_type -> fila.v1.NackRequest
+	31, // 85: fila.v1.QueueService.ExtendLease:input_type -> fila.v1.ExtendLeaseRequest
+	35, // 86: fila.v1.QueueService.Settle:input_type -> fila.v1.SettleRequest
+	38, // 87: fila.v1.QueueService.Revoke:input_type -> fila.v1.RevokeRequest
+	41, // 88: fila.v1.QueueService.CheckRevoked:input_type -> fila.v1.CheckRevokedRequest
+	8,  // 89: fila.v1.QueueService.Enqueue:output_type -> fila.v1.EnqueueResponse
+	11, // 90: fila.v1.QueueService.EnqueueBatch:output_type -> fila.v1.EnqueueBatchResponse
+	14, // 91: fila.v1.QueueService.EnqueueStream:output_type -> fila.v1.EnqueueStreamResponse
+	18, // 92: fila.v1.QueueService.Dequeue:output_type -> fila.v1.DequeueResponse
+	46, // 93: fila.v1.QueueService.Consume:output_type -> fila.v1.ConsumeResponse
+	23, // 94: fila.v1.QueueService.Ack:output_type -> fila.v1.AckResponse
+	25, // 95: fila.v1.QueueService.CompleteAndEnqueue:output_type -> fila.v1.CompleteAndEnqueueResponse
+	27, // 96: fila.v1.QueueService.WaitTask:output_type -> fila.v1.WaitTaskResponse
+	30, // 97: fila.v1.QueueService.Nack:output_type -> fila.v1.NackResponse
+	33, // 98: fila.v1.QueueService.ExtendLease:output_type -> fila.v1.ExtendLeaseResponse
+	37, // 99: fila.v1.QueueService.Settle:output_type -> fila.v1.SettleResponse
+	39, // 100: fila.v1.QueueService.Revoke:output_type -> fila.v1.RevokeResponse
+	42, // 101: fila.v1.QueueService.CheckRevoked:output_type -> fila.v1.CheckRevokedResponse
+	89, // [89:102] is the sub-list for method output_type
+	76, // [76:89] is the sub-list for method input_type
+	76, // [76:76] is the sub-list for extension type_name
+	76, // [76:76] is the sub-list for extension extendee
+	0,  // [0:76] is the sub-list for field type_name
 }
 
 func init() { file_fila_v1_queue_proto_init() }
@@ -3992,12 +4389,25 @@ func file_fila_v1_queue_proto_init() {
 	file_fila_v1_queue_proto_msgTypes[13].OneofWrappers = []any{}
 	file_fila_v1_queue_proto_msgTypes[16].OneofWrappers = []any{}
 	file_fila_v1_queue_proto_msgTypes[28].OneofWrappers = []any{}
-	file_fila_v1_queue_proto_msgTypes[36].OneofWrappers = []any{
+	file_fila_v1_queue_proto_msgTypes[30].OneofWrappers = []any{
+		(*SettlePart_Ack)(nil),
+		(*SettlePart_Nack)(nil),
+		(*SettlePart_Extend)(nil),
+		(*SettlePart_Complete)(nil),
+	}
+	file_fila_v1_queue_proto_msgTypes[32].OneofWrappers = []any{
+		(*SettleResult_Ack)(nil),
+		(*SettleResult_Nack)(nil),
+		(*SettleResult_Extend)(nil),
+		(*SettleResult_Complete)(nil),
+		(*SettleResult_Error)(nil),
+	}
+	file_fila_v1_queue_proto_msgTypes[40].OneofWrappers = []any{
 		(*ConsumeRequest_Ack)(nil),
 		(*ConsumeRequest_Nack)(nil),
 		(*ConsumeRequest_Extend)(nil),
 	}
-	file_fila_v1_queue_proto_msgTypes[38].OneofWrappers = []any{
+	file_fila_v1_queue_proto_msgTypes[42].OneofWrappers = []any{
 		(*ConsumeResponse_Ack)(nil),
 		(*ConsumeResponse_Nack)(nil),
 		(*ConsumeResponse_Extend)(nil),
@@ -4009,7 +4419,7 @@ func file_fila_v1_queue_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fila_v1_queue_proto_rawDesc), len(file_fila_v1_queue_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   42,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -47,6 +47,7 @@ const (
 	QueueService_WaitTask_FullMethodName           = "/fila.v1.QueueService/WaitTask"
 	QueueService_Nack_FullMethodName               = "/fila.v1.QueueService/Nack"
 	QueueService_ExtendLease_FullMethodName        = "/fila.v1.QueueService/ExtendLease"
+	QueueService_Settle_FullMethodName             = "/fila.v1.QueueService/Settle"
 	QueueService_Revoke_FullMethodName             = "/fila.v1.QueueService/Revoke"
 	QueueService_CheckRevoked_FullMethodName       = "/fila.v1.QueueService/CheckRevoked"
 )
@@ -119,6 +120,9 @@ type QueueServiceClient interface {
 	Nack(ctx context.Context, in *NackRequest, opts ...grpc.CallOption) (*NackResponse, error)
 	// Extends leases to lease_duration from now, but not past their time limits. Returns one status per lease, in order.
 	ExtendLease(ctx context.Context, in *ExtendLeaseRequest, opts ...grpc.CallOption) (*ExtendLeaseResponse, error)
+	// Settles many tasks of a queue in one call, each in its own way. Every part works like the call of that name, and
+	// succeeds or fails alone. Returns one result per part, in order. The parts can take effect in any order.
+	Settle(ctx context.Context, in *SettleRequest, opts ...grpc.CallOption) (*SettleResponse, error)
 	// Revokes tasks by a key, in whatever queue they are; Celery's revoke() uses this. A task has a key if it was added
 	// with the header `fila-revoke-key: SCOPE/KEY`. It stays revoked until it ends, and its delay ends now. A scope also
 	// remembers about the newest 100,000 keys, for tasks that come later or lack the header.
@@ -244,6 +248,16 @@ func (c *queueServiceClient) ExtendLease(ctx context.Context, in *ExtendLeaseReq
 	return out, nil
 }
 
+func (c *queueServiceClient) Settle(ctx context.Context, in *SettleRequest, opts ...grpc.CallOption) (*SettleResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SettleResponse)
+	err := c.cc.Invoke(ctx, QueueService_Settle_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *queueServiceClient) Revoke(ctx context.Context, in *RevokeRequest, opts ...grpc.CallOption) (*RevokeResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RevokeResponse)
@@ -332,6 +346,9 @@ type QueueServiceServer interface {
 	Nack(context.Context, *NackRequest) (*NackResponse, error)
 	// Extends leases to lease_duration from now, but not past their time limits. Returns one status per lease, in order.
 	ExtendLease(context.Context, *ExtendLeaseRequest) (*ExtendLeaseResponse, error)
+	// Settles many tasks of a queue in one call, each in its own way. Every part works like the call of that name, and
+	// succeeds or fails alone. Returns one result per part, in order. The parts can take effect in any order.
+	Settle(context.Context, *SettleRequest) (*SettleResponse, error)
 	// Revokes tasks by a key, in whatever queue they are; Celery's revoke() uses this. A task has a key if it was added
 	// with the header `fila-revoke-key: SCOPE/KEY`. It stays revoked until it ends, and its delay ends now. A scope also
 	// remembers about the newest 100,000 keys, for tasks that come later or lack the header.
@@ -380,6 +397,9 @@ func (UnimplementedQueueServiceServer) Nack(context.Context, *NackRequest) (*Nac
 }
 func (UnimplementedQueueServiceServer) ExtendLease(context.Context, *ExtendLeaseRequest) (*ExtendLeaseResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ExtendLease not implemented")
+}
+func (UnimplementedQueueServiceServer) Settle(context.Context, *SettleRequest) (*SettleResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Settle not implemented")
 }
 func (UnimplementedQueueServiceServer) Revoke(context.Context, *RevokeRequest) (*RevokeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Revoke not implemented")
@@ -566,6 +586,24 @@ func _QueueService_ExtendLease_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _QueueService_Settle_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SettleRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).Settle(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_Settle_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).Settle(ctx, req.(*SettleRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _QueueService_Revoke_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(RevokeRequest)
 	if err := dec(in); err != nil {
@@ -640,6 +678,10 @@ var QueueService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ExtendLease",
 			Handler:    _QueueService_ExtendLease_Handler,
+		},
+		{
+			MethodName: "Settle",
+			Handler:    _QueueService_Settle_Handler,
 		},
 		{
 			MethodName: "Revoke",

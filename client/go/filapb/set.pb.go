@@ -598,7 +598,10 @@ type GetSetRequest struct {
 	// Its name.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Default: linearizable.
-	Consistency   ReadConsistency `protobuf:"varint,2,opt,name=consistency,proto3,enum=fila.v1.ReadConsistency" json:"consistency,omitempty"`
+	Consistency ReadConsistency `protobuf:"varint,2,opt,name=consistency,proto3,enum=fila.v1.ReadConsistency" json:"consistency,omitempty"`
+	// How long to wait for SET_STATE_FINISHED or SET_STATE_FAILED: 0-60 s, but no longer than the call's deadline minus
+	// 100 ms. After that, the response shows the set as it is. 0 means don't wait. A wait is always linearizable.
+	Wait          *durationpb.Duration `protobuf:"bytes,3,opt,name=wait,proto3" json:"wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -645,6 +648,13 @@ func (x *GetSetRequest) GetConsistency() ReadConsistency {
 		return x.Consistency
 	}
 	return ReadConsistency_READ_CONSISTENCY_UNSPECIFIED
+}
+
+func (x *GetSetRequest) GetWait() *durationpb.Duration {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
 }
 
 // Answers GetSet.
@@ -1465,10 +1475,11 @@ const file_fila_v1_set_proto_rawDesc = "" +
 	"\x10CloseSetResponse\x12\"\n" +
 	"\x03set\x18\x01 \x01(\v2\x10.fila.v1.TaskSetR\x03set\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12.\n" +
-	"\awarning\x18\x03 \x01(\v2\x14.fila.v1.TaskWarningR\awarning\"_\n" +
+	"\awarning\x18\x03 \x01(\v2\x14.fila.v1.TaskWarningR\awarning\"\x8e\x01\n" +
 	"\rGetSetRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12:\n" +
-	"\vconsistency\x18\x02 \x01(\x0e2\x18.fila.v1.ReadConsistencyR\vconsistency\"\xc0\x01\n" +
+	"\vconsistency\x18\x02 \x01(\x0e2\x18.fila.v1.ReadConsistencyR\vconsistency\x12-\n" +
+	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\xc0\x01\n" +
 	"\x0eGetSetResponse\x12\"\n" +
 	"\x03set\x18\x01 \x01(\v2\x10.fila.v1.TaskSetR\x03set\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x128\n" +
@@ -1597,36 +1608,37 @@ var file_fila_v1_set_proto_depIdxs = []int32{
 	2,  // 6: fila.v1.CloseSetResponse.set:type_name -> fila.v1.TaskSet
 	22, // 7: fila.v1.CloseSetResponse.warning:type_name -> fila.v1.TaskWarning
 	23, // 8: fila.v1.GetSetRequest.consistency:type_name -> fila.v1.ReadConsistency
-	2,  // 9: fila.v1.GetSetResponse.set:type_name -> fila.v1.TaskSet
-	20, // 10: fila.v1.GetSetResponse.since_open:type_name -> google.protobuf.Duration
-	20, // 11: fila.v1.GetSetResponse.since_close:type_name -> google.protobuf.Duration
-	23, // 12: fila.v1.ListSetsRequest.consistency:type_name -> fila.v1.ReadConsistency
-	2,  // 13: fila.v1.ListSetsResponse.sets:type_name -> fila.v1.TaskSet
-	1,  // 14: fila.v1.SetMember.state:type_name -> fila.v1.SetMemberState
-	1,  // 15: fila.v1.ListSetMembersRequest.states:type_name -> fila.v1.SetMemberState
-	23, // 16: fila.v1.ListSetMembersRequest.consistency:type_name -> fila.v1.ReadConsistency
-	13, // 17: fila.v1.ListSetMembersResponse.members:type_name -> fila.v1.SetMember
-	3,  // 18: fila.v1.SetService.OpenSet:input_type -> fila.v1.OpenSetRequest
-	5,  // 19: fila.v1.SetService.CloseSet:input_type -> fila.v1.CloseSetRequest
-	7,  // 20: fila.v1.SetService.GetSet:input_type -> fila.v1.GetSetRequest
-	9,  // 21: fila.v1.SetService.ListSets:input_type -> fila.v1.ListSetsRequest
-	11, // 22: fila.v1.SetService.DeleteSet:input_type -> fila.v1.DeleteSetRequest
-	14, // 23: fila.v1.SetService.ListSetMembers:input_type -> fila.v1.ListSetMembersRequest
-	16, // 24: fila.v1.SetService.CancelSetMembers:input_type -> fila.v1.CancelSetMembersRequest
-	18, // 25: fila.v1.SetService.RedriveSetMembers:input_type -> fila.v1.RedriveSetMembersRequest
-	4,  // 26: fila.v1.SetService.OpenSet:output_type -> fila.v1.OpenSetResponse
-	6,  // 27: fila.v1.SetService.CloseSet:output_type -> fila.v1.CloseSetResponse
-	8,  // 28: fila.v1.SetService.GetSet:output_type -> fila.v1.GetSetResponse
-	10, // 29: fila.v1.SetService.ListSets:output_type -> fila.v1.ListSetsResponse
-	12, // 30: fila.v1.SetService.DeleteSet:output_type -> fila.v1.DeleteSetResponse
-	15, // 31: fila.v1.SetService.ListSetMembers:output_type -> fila.v1.ListSetMembersResponse
-	17, // 32: fila.v1.SetService.CancelSetMembers:output_type -> fila.v1.CancelSetMembersResponse
-	19, // 33: fila.v1.SetService.RedriveSetMembers:output_type -> fila.v1.RedriveSetMembersResponse
-	26, // [26:34] is the sub-list for method output_type
-	18, // [18:26] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	20, // 9: fila.v1.GetSetRequest.wait:type_name -> google.protobuf.Duration
+	2,  // 10: fila.v1.GetSetResponse.set:type_name -> fila.v1.TaskSet
+	20, // 11: fila.v1.GetSetResponse.since_open:type_name -> google.protobuf.Duration
+	20, // 12: fila.v1.GetSetResponse.since_close:type_name -> google.protobuf.Duration
+	23, // 13: fila.v1.ListSetsRequest.consistency:type_name -> fila.v1.ReadConsistency
+	2,  // 14: fila.v1.ListSetsResponse.sets:type_name -> fila.v1.TaskSet
+	1,  // 15: fila.v1.SetMember.state:type_name -> fila.v1.SetMemberState
+	1,  // 16: fila.v1.ListSetMembersRequest.states:type_name -> fila.v1.SetMemberState
+	23, // 17: fila.v1.ListSetMembersRequest.consistency:type_name -> fila.v1.ReadConsistency
+	13, // 18: fila.v1.ListSetMembersResponse.members:type_name -> fila.v1.SetMember
+	3,  // 19: fila.v1.SetService.OpenSet:input_type -> fila.v1.OpenSetRequest
+	5,  // 20: fila.v1.SetService.CloseSet:input_type -> fila.v1.CloseSetRequest
+	7,  // 21: fila.v1.SetService.GetSet:input_type -> fila.v1.GetSetRequest
+	9,  // 22: fila.v1.SetService.ListSets:input_type -> fila.v1.ListSetsRequest
+	11, // 23: fila.v1.SetService.DeleteSet:input_type -> fila.v1.DeleteSetRequest
+	14, // 24: fila.v1.SetService.ListSetMembers:input_type -> fila.v1.ListSetMembersRequest
+	16, // 25: fila.v1.SetService.CancelSetMembers:input_type -> fila.v1.CancelSetMembersRequest
+	18, // 26: fila.v1.SetService.RedriveSetMembers:input_type -> fila.v1.RedriveSetMembersRequest
+	4,  // 27: fila.v1.SetService.OpenSet:output_type -> fila.v1.OpenSetResponse
+	6,  // 28: fila.v1.SetService.CloseSet:output_type -> fila.v1.CloseSetResponse
+	8,  // 29: fila.v1.SetService.GetSet:output_type -> fila.v1.GetSetResponse
+	10, // 30: fila.v1.SetService.ListSets:output_type -> fila.v1.ListSetsResponse
+	12, // 31: fila.v1.SetService.DeleteSet:output_type -> fila.v1.DeleteSetResponse
+	15, // 32: fila.v1.SetService.ListSetMembers:output_type -> fila.v1.ListSetMembersResponse
+	17, // 33: fila.v1.SetService.CancelSetMembers:output_type -> fila.v1.CancelSetMembersResponse
+	19, // 34: fila.v1.SetService.RedriveSetMembers:output_type -> fila.v1.RedriveSetMembersResponse
+	27, // [27:35] is the sub-list for method output_type
+	19, // [19:27] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_fila_v1_set_proto_init() }

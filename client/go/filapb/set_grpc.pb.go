@@ -55,7 +55,7 @@ type SetServiceClient interface {
 	// Closes a set. If no member is pending, it finishes at once. A set with from_outbox gets FAILED_PRECONDITION
 	// (SET_FROM_OUTBOX), because rows for it may still be in the table.
 	CloseSet(ctx context.Context, in *CloseSetRequest, opts ...grpc.CallOption) (*CloseSetResponse, error)
-	// Shows a set with its counts.
+	// Shows a set with its counts. Can wait until the set has finished.
 	GetSet(ctx context.Context, in *GetSetRequest, opts ...grpc.CallOption) (*GetSetResponse, error)
 	// Lists the sets by name. Leaves out those for which the caller lacks the permission.
 	ListSets(ctx context.Context, in *ListSetsRequest, opts ...grpc.CallOption) (*ListSetsResponse, error)
@@ -185,7 +185,7 @@ type SetServiceServer interface {
 	// Closes a set. If no member is pending, it finishes at once. A set with from_outbox gets FAILED_PRECONDITION
 	// (SET_FROM_OUTBOX), because rows for it may still be in the table.
 	CloseSet(context.Context, *CloseSetRequest) (*CloseSetResponse, error)
-	// Shows a set with its counts.
+	// Shows a set with its counts. Can wait until the set has finished.
 	GetSet(context.Context, *GetSetRequest) (*GetSetResponse, error)
 	// Lists the sets by name. Leaves out those for which the caller lacks the permission.
 	ListSets(context.Context, *ListSetsRequest) (*ListSetsResponse, error)

@@ -510,6 +510,46 @@ class RevokeResponse(_message.Message):
     more: bool
     def __init__(self, more: bool = ..., leased: bool = ...) -> None: ...
 
+class SettlePart(_message.Message):
+    __slots__ = ["ack", "complete", "extend", "nack"]
+    ACK_FIELD_NUMBER: _ClassVar[int]
+    COMPLETE_FIELD_NUMBER: _ClassVar[int]
+    EXTEND_FIELD_NUMBER: _ClassVar[int]
+    NACK_FIELD_NUMBER: _ClassVar[int]
+    ack: AckRequest
+    complete: CompleteAndEnqueueRequest
+    extend: ExtendLeaseRequest
+    nack: NackRequest
+    def __init__(self, ack: _Optional[_Union[AckRequest, _Mapping]] = ..., nack: _Optional[_Union[NackRequest, _Mapping]] = ..., extend: _Optional[_Union[ExtendLeaseRequest, _Mapping]] = ..., complete: _Optional[_Union[CompleteAndEnqueueRequest, _Mapping]] = ...) -> None: ...
+
+class SettleRequest(_message.Message):
+    __slots__ = ["parts", "queue"]
+    PARTS_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    parts: _containers.RepeatedCompositeFieldContainer[SettlePart]
+    queue: str
+    def __init__(self, queue: _Optional[str] = ..., parts: _Optional[_Iterable[_Union[SettlePart, _Mapping]]] = ...) -> None: ...
+
+class SettleResponse(_message.Message):
+    __slots__ = ["results"]
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
+    results: _containers.RepeatedCompositeFieldContainer[SettleResult]
+    def __init__(self, results: _Optional[_Iterable[_Union[SettleResult, _Mapping]]] = ...) -> None: ...
+
+class SettleResult(_message.Message):
+    __slots__ = ["ack", "complete", "error", "extend", "nack"]
+    ACK_FIELD_NUMBER: _ClassVar[int]
+    COMPLETE_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    EXTEND_FIELD_NUMBER: _ClassVar[int]
+    NACK_FIELD_NUMBER: _ClassVar[int]
+    ack: AckResponse
+    complete: CompleteAndEnqueueResponse
+    error: _status_pb2.Status
+    extend: ExtendLeaseResponse
+    nack: NackResponse
+    def __init__(self, ack: _Optional[_Union[AckResponse, _Mapping]] = ..., nack: _Optional[_Union[NackResponse, _Mapping]] = ..., extend: _Optional[_Union[ExtendLeaseResponse, _Mapping]] = ..., complete: _Optional[_Union[CompleteAndEnqueueResponse, _Mapping]] = ..., error: _Optional[_Union[_status_pb2.Status, _Mapping]] = ...) -> None: ...
+
 class TaskWarning(_message.Message):
     __slots__ = ["message", "reason"]
     MESSAGE_FIELD_NUMBER: _ClassVar[int]

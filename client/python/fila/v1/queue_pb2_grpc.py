@@ -66,6 +66,11 @@ class QueueServiceStub(object):
                 request_serializer=fila_dot_v1_dot_queue__pb2.ExtendLeaseRequest.SerializeToString,
                 response_deserializer=fila_dot_v1_dot_queue__pb2.ExtendLeaseResponse.FromString,
                 )
+        self.Settle = channel.unary_unary(
+                '/fila.v1.QueueService/Settle',
+                request_serializer=fila_dot_v1_dot_queue__pb2.SettleRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_queue__pb2.SettleResponse.FromString,
+                )
         self.Revoke = channel.unary_unary(
                 '/fila.v1.QueueService/Revoke',
                 request_serializer=fila_dot_v1_dot_queue__pb2.RevokeRequest.SerializeToString,
@@ -194,6 +199,14 @@ class QueueServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def Settle(self, request, context):
+        """Settles many tasks of a queue in one call, each in its own way. Every part works like the call of that name, and
+        succeeds or fails alone. Returns one result per part, in order. The parts can take effect in any order.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def Revoke(self, request, context):
         """Revokes tasks by a key, in whatever queue they are; Celery's revoke() uses this. A task has a key if it was added
         with the header `fila-revoke-key: SCOPE/KEY`. It stays revoked until it ends, and its delay ends now. A scope also
@@ -265,6 +278,11 @@ def add_QueueServiceServicer_to_server(servicer, server):
                     servicer.ExtendLease,
                     request_deserializer=fila_dot_v1_dot_queue__pb2.ExtendLeaseRequest.FromString,
                     response_serializer=fila_dot_v1_dot_queue__pb2.ExtendLeaseResponse.SerializeToString,
+            ),
+            'Settle': grpc.unary_unary_rpc_method_handler(
+                    servicer.Settle,
+                    request_deserializer=fila_dot_v1_dot_queue__pb2.SettleRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_queue__pb2.SettleResponse.SerializeToString,
             ),
             'Revoke': grpc.unary_unary_rpc_method_handler(
                     servicer.Revoke,
@@ -455,6 +473,23 @@ class QueueService(object):
         return grpc.experimental.unary_unary(request, target, '/fila.v1.QueueService/ExtendLease',
             fila_dot_v1_dot_queue__pb2.ExtendLeaseRequest.SerializeToString,
             fila_dot_v1_dot_queue__pb2.ExtendLeaseResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def Settle(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.QueueService/Settle',
+            fila_dot_v1_dot_queue__pb2.SettleRequest.SerializeToString,
+            fila_dot_v1_dot_queue__pb2.SettleResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
 

@@ -16,17 +16,17 @@ from fila.v1 import queue_pb2 as fila_dot_v1_dot_queue__pb2
 from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x11\x66ila/v1/set.proto\x12\x07\x66ila.v1\x1a\x13\x66ila/v1/admin.proto\x1a\x13\x66ila/v1/queue.proto\x1a\x1egoogle/protobuf/duration.proto\"\x90\x02\n\x07TaskSet\x12\x0c\n\x04name\x18\x01 \x01(\t\x12 \n\x05state\x18\x02 \x01(\x0e\x32\x11.fila.v1.SetState\x12\x0f\n\x07pending\x18\x03 \x01(\x04\x12\x0c\n\x04\x64one\x18\x04 \x01(\x04\x12\x0e\n\x06\x66\x61iled\x18\x05 \x01(\x04\x12\r\n\x05queue\x18\x06 \x01(\t\x12\x0f\n\x07task_id\x18\x07 \x01(\t\x12\x30\n\rabandon_after\x18\x08 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0e\n\x06parent\x18\t \x01(\t\x12\x16\n\x0e\x63ount_redriven\x18\n \x01(\x08\x12\x17\n\x0frequire_success\x18\x0b \x01(\x08\x12\x13\n\x0b\x66rom_outbox\x18\x0c \x01(\x08\"\xc5\x01\n\x0eOpenSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\r\n\x05queue\x18\x02 \x01(\t\x12\x1e\n\x04task\x18\x03 \x01(\x0b\x32\x10.fila.v1.NewTask\x12\x30\n\rabandon_after\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x16\n\x0e\x63ount_redriven\x18\x05 \x01(\x08\x12\x17\n\x0frequire_success\x18\x06 \x01(\x08\x12\x13\n\x0b\x66rom_outbox\x18\x07 \x01(\x08\"f\n\x0fOpenSetResponse\x12\x1d\n\x03set\x18\x01 \x01(\x0b\x32\x10.fila.v1.TaskSet\x12\r\n\x05index\x18\x02 \x01(\x04\x12%\n\x07warning\x18\x03 \x01(\x0b\x32\x14.fila.v1.TaskWarning\"G\n\x0f\x43loseSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x17\n\x0f\x61\x63\x63\x65pt_failures\x18\x02 \x01(\x08\x12\r\n\x05\x66orce\x18\x03 \x01(\x08\"g\n\x10\x43loseSetResponse\x12\x1d\n\x03set\x18\x01 \x01(\x0b\x32\x10.fila.v1.TaskSet\x12\r\n\x05index\x18\x02 \x01(\x04\x12%\n\x07warning\x18\x03 \x01(\x0b\x32\x14.fila.v1.TaskWarning\"L\n\rGetSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12-\n\x0b\x63onsistency\x18\x02 \x01(\x0e\x32\x18.fila.v1.ReadConsistency\"\x9d\x01\n\x0eGetSetResponse\x12\x1d\n\x03set\x18\x01 \x01(\x0b\x32\x10.fila.v1.TaskSet\x12\r\n\x05index\x18\x02 \x01(\x04\x12-\n\nsince_open\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12.\n\x0bsince_close\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\"g\n\x0fListSetsRequest\x12\x11\n\tpage_size\x18\x01 \x01(\r\x12\x12\n\npage_token\x18\x02 \x01(\t\x12-\n\x0b\x63onsistency\x18\x03 \x01(\x0e\x32\x18.fila.v1.ReadConsistency\"Z\n\x10ListSetsResponse\x12\x1e\n\x04sets\x18\x01 \x03(\x0b\x32\x10.fila.v1.TaskSet\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\r\n\x05index\x18\x03 \x01(\x04\"/\n\x10\x44\x65leteSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\r\n\x05\x66orce\x18\x02 \x01(\x08\"\"\n\x11\x44\x65leteSetResponse\x12\r\n\x05index\x18\x01 \x01(\x04\"\x8e\x01\n\tSetMember\x12\r\n\x05queue\x18\x01 \x01(\t\x12\x0f\n\x07task_id\x18\x02 \x01(\t\x12&\n\x05state\x18\x03 \x01(\x0e\x32\x17.fila.v1.SetMemberState\x12\x0e\n\x06result\x18\x04 \x01(\x0c\x12\x16\n\x0eresult_problem\x18\x05 \x01(\t\x12\x11\n\tinner_set\x18\x06 \x01(\t\"\xba\x01\n\x15ListSetMembersRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\'\n\x06states\x18\x02 \x03(\x0e\x32\x17.fila.v1.SetMemberState\x12\x14\n\x0cwith_results\x18\x03 \x01(\x08\x12\x11\n\tpage_size\x18\x04 \x01(\r\x12\x12\n\npage_token\x18\x05 \x01(\t\x12-\n\x0b\x63onsistency\x18\x06 \x01(\x0e\x32\x18.fila.v1.ReadConsistency\"e\n\x16ListSetMembersResponse\x12#\n\x07members\x18\x01 \x03(\x0b\x32\x12.fila.v1.SetMember\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\r\n\x05index\x18\x03 \x01(\x04\";\n\x17\x43\x61ncelSetMembersRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x12\n\npage_token\x18\x02 \x01(\t\"V\n\x18\x43\x61ncelSetMembersResponse\x12\x11\n\tcancelled\x18\x01 \x01(\x04\x12\x0e\n\x06spared\x18\x02 \x01(\x04\x12\x17\n\x0fnext_page_token\x18\x03 \x01(\t\"<\n\x18RedriveSetMembersRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x12\n\npage_token\x18\x02 \x01(\t\"F\n\x19RedriveSetMembersResponse\x12\x10\n\x08redriven\x18\x01 \x01(\x04\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t*}\n\x08SetState\x12\x19\n\x15SET_STATE_UNSPECIFIED\x10\x00\x12\x12\n\x0eSET_STATE_OPEN\x10\x01\x12\x14\n\x10SET_STATE_CLOSED\x10\x02\x12\x16\n\x12SET_STATE_FINISHED\x10\x03\x12\x14\n\x10SET_STATE_FAILED\x10\x04*\xa6\x01\n\x0eSetMemberState\x12 \n\x1cSET_MEMBER_STATE_UNSPECIFIED\x10\x00\x12\x1c\n\x18SET_MEMBER_STATE_PENDING\x10\x01\x12\x19\n\x15SET_MEMBER_STATE_DONE\x10\x02\x12\x19\n\x15SET_MEMBER_STATE_DEAD\x10\x03\x12\x1e\n\x1aSET_MEMBER_STATE_CANCELLED\x10\x04\x32\xd3\x04\n\nSetService\x12<\n\x07OpenSet\x12\x17.fila.v1.OpenSetRequest\x1a\x18.fila.v1.OpenSetResponse\x12?\n\x08\x43loseSet\x12\x18.fila.v1.CloseSetRequest\x1a\x19.fila.v1.CloseSetResponse\x12\x39\n\x06GetSet\x12\x16.fila.v1.GetSetRequest\x1a\x17.fila.v1.GetSetResponse\x12?\n\x08ListSets\x12\x18.fila.v1.ListSetsRequest\x1a\x19.fila.v1.ListSetsResponse\x12\x42\n\tDeleteSet\x12\x19.fila.v1.DeleteSetRequest\x1a\x1a.fila.v1.DeleteSetResponse\x12Q\n\x0eListSetMembers\x12\x1e.fila.v1.ListSetMembersRequest\x1a\x1f.fila.v1.ListSetMembersResponse\x12W\n\x10\x43\x61ncelSetMembers\x12 .fila.v1.CancelSetMembersRequest\x1a!.fila.v1.CancelSetMembersResponse\x12Z\n\x11RedriveSetMembers\x12!.fila.v1.RedriveSetMembersRequest\x1a\".fila.v1.RedriveSetMembersResponseb\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x11\x66ila/v1/set.proto\x12\x07\x66ila.v1\x1a\x13\x66ila/v1/admin.proto\x1a\x13\x66ila/v1/queue.proto\x1a\x1egoogle/protobuf/duration.proto\"\x90\x02\n\x07TaskSet\x12\x0c\n\x04name\x18\x01 \x01(\t\x12 \n\x05state\x18\x02 \x01(\x0e\x32\x11.fila.v1.SetState\x12\x0f\n\x07pending\x18\x03 \x01(\x04\x12\x0c\n\x04\x64one\x18\x04 \x01(\x04\x12\x0e\n\x06\x66\x61iled\x18\x05 \x01(\x04\x12\r\n\x05queue\x18\x06 \x01(\t\x12\x0f\n\x07task_id\x18\x07 \x01(\t\x12\x30\n\rabandon_after\x18\x08 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0e\n\x06parent\x18\t \x01(\t\x12\x16\n\x0e\x63ount_redriven\x18\n \x01(\x08\x12\x17\n\x0frequire_success\x18\x0b \x01(\x08\x12\x13\n\x0b\x66rom_outbox\x18\x0c \x01(\x08\"\xc5\x01\n\x0eOpenSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\r\n\x05queue\x18\x02 \x01(\t\x12\x1e\n\x04task\x18\x03 \x01(\x0b\x32\x10.fila.v1.NewTask\x12\x30\n\rabandon_after\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x16\n\x0e\x63ount_redriven\x18\x05 \x01(\x08\x12\x17\n\x0frequire_success\x18\x06 \x01(\x08\x12\x13\n\x0b\x66rom_outbox\x18\x07 \x01(\x08\"f\n\x0fOpenSetResponse\x12\x1d\n\x03set\x18\x01 \x01(\x0b\x32\x10.fila.v1.TaskSet\x12\r\n\x05index\x18\x02 \x01(\x04\x12%\n\x07warning\x18\x03 \x01(\x0b\x32\x14.fila.v1.TaskWarning\"G\n\x0f\x43loseSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x17\n\x0f\x61\x63\x63\x65pt_failures\x18\x02 \x01(\x08\x12\r\n\x05\x66orce\x18\x03 \x01(\x08\"g\n\x10\x43loseSetResponse\x12\x1d\n\x03set\x18\x01 \x01(\x0b\x32\x10.fila.v1.TaskSet\x12\r\n\x05index\x18\x02 \x01(\x04\x12%\n\x07warning\x18\x03 \x01(\x0b\x32\x14.fila.v1.TaskWarning\"u\n\rGetSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12-\n\x0b\x63onsistency\x18\x02 \x01(\x0e\x32\x18.fila.v1.ReadConsistency\x12\'\n\x04wait\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\"\x9d\x01\n\x0eGetSetResponse\x12\x1d\n\x03set\x18\x01 \x01(\x0b\x32\x10.fila.v1.TaskSet\x12\r\n\x05index\x18\x02 \x01(\x04\x12-\n\nsince_open\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12.\n\x0bsince_close\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\"g\n\x0fListSetsRequest\x12\x11\n\tpage_size\x18\x01 \x01(\r\x12\x12\n\npage_token\x18\x02 \x01(\t\x12-\n\x0b\x63onsistency\x18\x03 \x01(\x0e\x32\x18.fila.v1.ReadConsistency\"Z\n\x10ListSetsResponse\x12\x1e\n\x04sets\x18\x01 \x03(\x0b\x32\x10.fila.v1.TaskSet\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\r\n\x05index\x18\x03 \x01(\x04\"/\n\x10\x44\x65leteSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\r\n\x05\x66orce\x18\x02 \x01(\x08\"\"\n\x11\x44\x65leteSetResponse\x12\r\n\x05index\x18\x01 \x01(\x04\"\x8e\x01\n\tSetMember\x12\r\n\x05queue\x18\x01 \x01(\t\x12\x0f\n\x07task_id\x18\x02 \x01(\t\x12&\n\x05state\x18\x03 \x01(\x0e\x32\x17.fila.v1.SetMemberState\x12\x0e\n\x06result\x18\x04 \x01(\x0c\x12\x16\n\x0eresult_problem\x18\x05 \x01(\t\x12\x11\n\tinner_set\x18\x06 \x01(\t\"\xba\x01\n\x15ListSetMembersRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\'\n\x06states\x18\x02 \x03(\x0e\x32\x17.fila.v1.SetMemberState\x12\x14\n\x0cwith_results\x18\x03 \x01(\x08\x12\x11\n\tpage_size\x18\x04 \x01(\r\x12\x12\n\npage_token\x18\x05 \x01(\t\x12-\n\x0b\x63onsistency\x18\x06 \x01(\x0e\x32\x18.fila.v1.ReadConsistency\"e\n\x16ListSetMembersResponse\x12#\n\x07members\x18\x01 \x03(\x0b\x32\x12.fila.v1.SetMember\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\r\n\x05index\x18\x03 \x01(\x04\";\n\x17\x43\x61ncelSetMembersRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x12\n\npage_token\x18\x02 \x01(\t\"V\n\x18\x43\x61ncelSetMembersResponse\x12\x11\n\tcancelled\x18\x01 \x01(\x04\x12\x0e\n\x06spared\x18\x02 \x01(\x04\x12\x17\n\x0fnext_page_token\x18\x03 \x01(\t\"<\n\x18RedriveSetMembersRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x12\n\npage_token\x18\x02 \x01(\t\"F\n\x19RedriveSetMembersResponse\x12\x10\n\x08redriven\x18\x01 \x01(\x04\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t*}\n\x08SetState\x12\x19\n\x15SET_STATE_UNSPECIFIED\x10\x00\x12\x12\n\x0eSET_STATE_OPEN\x10\x01\x12\x14\n\x10SET_STATE_CLOSED\x10\x02\x12\x16\n\x12SET_STATE_FINISHED\x10\x03\x12\x14\n\x10SET_STATE_FAILED\x10\x04*\xa6\x01\n\x0eSetMemberState\x12 \n\x1cSET_MEMBER_STATE_UNSPECIFIED\x10\x00\x12\x1c\n\x18SET_MEMBER_STATE_PENDING\x10\x01\x12\x19\n\x15SET_MEMBER_STATE_DONE\x10\x02\x12\x19\n\x15SET_MEMBER_STATE_DEAD\x10\x03\x12\x1e\n\x1aSET_MEMBER_STATE_CANCELLED\x10\x04\x32\xd3\x04\n\nSetService\x12<\n\x07OpenSet\x12\x17.fila.v1.OpenSetRequest\x1a\x18.fila.v1.OpenSetResponse\x12?\n\x08\x43loseSet\x12\x18.fila.v1.CloseSetRequest\x1a\x19.fila.v1.CloseSetResponse\x12\x39\n\x06GetSet\x12\x16.fila.v1.GetSetRequest\x1a\x17.fila.v1.GetSetResponse\x12?\n\x08ListSets\x12\x18.fila.v1.ListSetsRequest\x1a\x19.fila.v1.ListSetsResponse\x12\x42\n\tDeleteSet\x12\x19.fila.v1.DeleteSetRequest\x1a\x1a.fila.v1.DeleteSetResponse\x12Q\n\x0eListSetMembers\x12\x1e.fila.v1.ListSetMembersRequest\x1a\x1f.fila.v1.ListSetMembersResponse\x12W\n\x10\x43\x61ncelSetMembers\x12 .fila.v1.CancelSetMembersRequest\x1a!.fila.v1.CancelSetMembersResponse\x12Z\n\x11RedriveSetMembers\x12!.fila.v1.RedriveSetMembersRequest\x1a\".fila.v1.RedriveSetMembersResponseb\x06proto3')
 
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, globals())
 _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'fila.v1.set_pb2', globals())
 if _descriptor._USE_C_DESCRIPTORS == False:
 
   DESCRIPTOR._options = None
-  _SETSTATE._serialized_start=2101
-  _SETSTATE._serialized_end=2226
-  _SETMEMBERSTATE._serialized_start=2229
-  _SETMEMBERSTATE._serialized_end=2395
+  _SETSTATE._serialized_start=2142
+  _SETSTATE._serialized_end=2267
+  _SETMEMBERSTATE._serialized_start=2270
+  _SETMEMBERSTATE._serialized_end=2436
   _TASKSET._serialized_start=105
   _TASKSET._serialized_end=377
   _OPENSETREQUEST._serialized_start=380
@@ -38,31 +38,31 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _CLOSESETRESPONSE._serialized_start=756
   _CLOSESETRESPONSE._serialized_end=859
   _GETSETREQUEST._serialized_start=861
-  _GETSETREQUEST._serialized_end=937
-  _GETSETRESPONSE._serialized_start=940
-  _GETSETRESPONSE._serialized_end=1097
-  _LISTSETSREQUEST._serialized_start=1099
-  _LISTSETSREQUEST._serialized_end=1202
-  _LISTSETSRESPONSE._serialized_start=1204
-  _LISTSETSRESPONSE._serialized_end=1294
-  _DELETESETREQUEST._serialized_start=1296
-  _DELETESETREQUEST._serialized_end=1343
-  _DELETESETRESPONSE._serialized_start=1345
-  _DELETESETRESPONSE._serialized_end=1379
-  _SETMEMBER._serialized_start=1382
-  _SETMEMBER._serialized_end=1524
-  _LISTSETMEMBERSREQUEST._serialized_start=1527
-  _LISTSETMEMBERSREQUEST._serialized_end=1713
-  _LISTSETMEMBERSRESPONSE._serialized_start=1715
-  _LISTSETMEMBERSRESPONSE._serialized_end=1816
-  _CANCELSETMEMBERSREQUEST._serialized_start=1818
-  _CANCELSETMEMBERSREQUEST._serialized_end=1877
-  _CANCELSETMEMBERSRESPONSE._serialized_start=1879
-  _CANCELSETMEMBERSRESPONSE._serialized_end=1965
-  _REDRIVESETMEMBERSREQUEST._serialized_start=1967
-  _REDRIVESETMEMBERSREQUEST._serialized_end=2027
-  _REDRIVESETMEMBERSRESPONSE._serialized_start=2029
-  _REDRIVESETMEMBERSRESPONSE._serialized_end=2099
-  _SETSERVICE._serialized_start=2398
-  _SETSERVICE._serialized_end=2993
+  _GETSETREQUEST._serialized_end=978
+  _GETSETRESPONSE._serialized_start=981
+  _GETSETRESPONSE._serialized_end=1138
+  _LISTSETSREQUEST._serialized_start=1140
+  _LISTSETSREQUEST._serialized_end=1243
+  _LISTSETSRESPONSE._serialized_start=1245
+  _LISTSETSRESPONSE._serialized_end=1335
+  _DELETESETREQUEST._serialized_start=1337
+  _DELETESETREQUEST._serialized_end=1384
+  _DELETESETRESPONSE._serialized_start=1386
+  _DELETESETRESPONSE._serialized_end=1420
+  _SETMEMBER._serialized_start=1423
+  _SETMEMBER._serialized_end=1565
+  _LISTSETMEMBERSREQUEST._serialized_start=1568
+  _LISTSETMEMBERSREQUEST._serialized_end=1754
+  _LISTSETMEMBERSRESPONSE._serialized_start=1756
+  _LISTSETMEMBERSRESPONSE._serialized_end=1857
+  _CANCELSETMEMBERSREQUEST._serialized_start=1859
+  _CANCELSETMEMBERSREQUEST._serialized_end=1918
+  _CANCELSETMEMBERSRESPONSE._serialized_start=1920
+  _CANCELSETMEMBERSRESPONSE._serialized_end=2006
+  _REDRIVESETMEMBERSREQUEST._serialized_start=2008
+  _REDRIVESETMEMBERSREQUEST._serialized_end=2068
+  _REDRIVESETMEMBERSRESPONSE._serialized_start=2070
+  _REDRIVESETMEMBERSRESPONSE._serialized_end=2140
+  _SETSERVICE._serialized_start=2439
+  _SETSERVICE._serialized_end=3034
 # @@protoc_insertion_point(module_scope)

@@ -72,12 +72,14 @@ class DeleteSetResponse(_message.Message):
     def __init__(self, index: _Optional[int] = ...) -> None: ...
 
 class GetSetRequest(_message.Message):
-    __slots__ = ["consistency", "name"]
+    __slots__ = ["consistency", "name", "wait"]
     CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
+    WAIT_FIELD_NUMBER: _ClassVar[int]
     consistency: _admin_pb2.ReadConsistency
     name: str
-    def __init__(self, name: _Optional[str] = ..., consistency: _Optional[_Union[_admin_pb2.ReadConsistency, str]] = ...) -> None: ...
+    wait: _duration_pb2.Duration
+    def __init__(self, name: _Optional[str] = ..., consistency: _Optional[_Union[_admin_pb2.ReadConsistency, str]] = ..., wait: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class GetSetResponse(_message.Message):
     __slots__ = ["index", "set", "since_close", "since_open"]

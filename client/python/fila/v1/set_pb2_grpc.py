@@ -99,7 +99,7 @@ class SetServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def GetSet(self, request, context):
-        """Shows a set with its counts.
+        """Shows a set with its counts. Can wait until the set has finished.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

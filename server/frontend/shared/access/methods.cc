@@ -24,6 +24,7 @@ constexpr MethodRule kMethodRules[] = {
     {"fila.v1.QueueService.ExtendLease", kDequeue, kQueue, kQuiet, "POST", "/v1/queues/{queue}/tasks:extend", "*"},
     {"fila.v1.QueueService.CompleteAndEnqueue", kDequeue, kQueue, kQuiet, "POST", "/v1/queues/{queue}/tasks:complete",
      "*"},
+    {"fila.v1.QueueService.Settle", kDequeue, kQueue, kQuiet, "POST", "/v1/queues/{queue}/tasks:settle", "*"},
     {"fila.v1.QueueService.WaitTask", kEnqueue, kQueue, kQuiet, "POST", "/v1/queues/{queue}/tasks:wait", "*"},
     {"fila.v1.QueueService.Revoke", security::Permission::kRevoke, kQueue, kQuiet, "POST", "/v1/scopes/{scope}:revoke",
      "*"},
