@@ -311,7 +311,8 @@ std::string Node::ClusterId() const { return published_.cluster_id(); }
 // Called on other threads
 
 void Node::OnApplied(replica::Applied applied, uint64_t bytes) {
-  lease_feed_.Tell(applied.hints.lease_news);
+  ends().Publish(applied.hints.ended);
+  lease_news().Publish(applied.hints.lease_news);
   housekeeper_.OnApplied(bytes);
   if (!replaying_) {
     Count(applied.hints.counts);

@@ -27,7 +27,6 @@
 #include "server/metrics/reading.h"
 #include "server/metrics/task_rates.h"
 #include "server/node/base/job_thread.h"
-#include "server/node/base/lease_feed.h"
 #include "server/node/base/published.h"
 #include "server/node/clocks/clock_keeper.h"
 #include "server/node/clocks/ticker.h"
@@ -115,7 +114,6 @@ class Node final : public api::Backend, public transport::PeerEvents {
   Ticket SubmitTransfer(NodeId target, absl::Duration remaining, uint64_t lamport, api::Done done) override;
   void CheckNewcomer(NodeId id, const std::string& address, const api::NewcomerChecked& done) override;
   void Cancel(Ticket ticket) override;
-  void FollowLeases(api::LeaseFollower follower) override { lease_feed_.Follow(std::move(follower)); }
   uint64_t Lamport(uint64_t observed) override;
   api::LeaderHint leader() const override;
   bool ready() const override;
@@ -186,7 +184,6 @@ class Node final : public api::Backend, public transport::PeerEvents {
   metrics::TaskRates rates_{&instruments_};
   StandbyWatch standby_;
   EventHub events_;
-  LeaseFeed lease_feed_;
   Inbox inbox_;
   Published published_;
   const std::unique_ptr<StoreReads> reads_;

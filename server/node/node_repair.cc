@@ -1,5 +1,6 @@
 // How a node reports a damaged store, and replaces a store with a copy.
 
+#include <array>
 #include <utility>
 
 #include "common/text/quoted.h"
@@ -33,8 +34,9 @@ void Node::InstallState() {
   clocks_.LoadDates();
   survey_.OnStateReplaced();
   const LeaseNews gap{.kind = LeaseNews::kGap};
-  lease_feed_.Tell({&gap, 1});
+  lease_news().Publish({&gap, 1});
   store_unusable_ = false;
+  ends().Publish(std::array{EndKey::kAny});
   const queue::AppliedState state = store_->applied();
   if (damage.found()) {
     LOG(WARNING) << "store_repaired index=" << state.index;

@@ -9,6 +9,7 @@
 
 #include "common/cluster/ids.h"
 #include "fila/storage/v1/command.pb.h"
+#include "server/common/tasks/end_key.h"
 #include "server/common/tasks/lease_news.h"
 #include "server/common/tasks/task_event.h"
 #include "server/common/tasks/task_time.h"
@@ -118,6 +119,7 @@ struct Hints {
   bool leases_loaded = false;
   std::vector<TaskEvent> events = {};      // in order; without those of temporary queues
   std::vector<LeaseNews> lease_news = {};  // in order; a purged lease is listed when it is swept
+  std::vector<EndKey> ended = {};          // tasks that have ended or died; sets that have finished, failed or gone
 };
 
 }  // namespace fila::queue

@@ -26,6 +26,8 @@ inline bool HasFailed(const storage::v1::SetState& set) {
   return set.closed() && !set.finished() && set.pending() == 0 && set.require_success() && set.failed() > 0;
 }
 
+inline bool EndsWaits(const storage::v1::SetState& set) { return set.finished() || HasFailed(set); }
+
 }  // namespace fila
 
 #endif  // FILA_SERVER_COMMON_TASKS_SET_STATES_H_

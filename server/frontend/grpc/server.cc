@@ -86,6 +86,7 @@ class GrpcApiServer final : public ApiServer {
         catalog_(PublicServices()),
         reflection_v1_(MakeReflectionServiceV1(&catalog_)),
         reflection_v1alpha_(MakeReflectionServiceV1Alpha(&catalog_)) {
+    backend->ends().Follow([this](std::span<const EndKey> keys) { env_.waiters.OnEnds(keys); });
     AddQueueMethods(&queue_);
     AddAdminMethods(&admin_);
     AddScheduleMethods(&schedules_);
@@ -157,6 +158,7 @@ class GrpcApiServer final : public ApiServer {
       crowd_server_.reset();
       peer_server_.reset();
     }
+    env_.backend->ends().Follow(nullptr);
     env_.leases->Stop();
     env_.reads.Stop();
     env_.looks.Stop();

@@ -211,7 +211,7 @@ class TaskMachine {
   ClockBook clock_{entry_, ledger_, hints_};
   LeaseBook leases_{entry_, ledger_, lease_index_, lanes_, clock_, hints_};
   Repeats repeats_{entry_, ledger_, meta_, queues_};
-  SetBook sets_{entry_, ledger_, meta_};
+  SetBook sets_{entry_, ledger_, meta_, hints_};
   KeyIndex keys_{entry_, ledger_};
   History history_{entry_, ledger_, meta_, queues_, rules_};
   TaskStates states_{entry_, ledger_, meta_, queues_, hints_, lanes_, ready_, leases_, sets_, keys_, history_};

@@ -11,7 +11,7 @@ namespace fila::replica {
 // Not thread-safe.
 class RecentReaders {
  public:
-  // A WaitTask call begins with a linearizable read, and then watches the node's state for up to a minute.
+  // A wait for a task or set begins with a linearizable read, and then watches the node's state for up to a minute.
   void OnRead(absl::Time now) { until_ = now + absl::Minutes(1); }
   // A client that writes through a node expects to see the change there, as the web page does.
   void OnWrite(absl::Time now) { until_ = std::max(until_, now + absl::Milliseconds(100)); }

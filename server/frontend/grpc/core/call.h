@@ -2,7 +2,6 @@
 #ifndef FILA_SERVER_FRONTEND_GRPC_CORE_CALL_H_
 #define FILA_SERVER_FRONTEND_GRPC_CORE_CALL_H_
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -14,6 +13,7 @@
 #include "grpcpp/support/server_callback.h"
 #include "server/common/tasks/call.h"
 #include "server/frontend/grpc/core/broadcast_hub.h"
+#include "server/frontend/grpc/core/end_waiters.h"
 #include "server/frontend/grpc/core/large_enqueues.h"
 #include "server/frontend/grpc/core/replier.h"
 #include "server/frontend/grpc/core/retry_pacer.h"
@@ -51,9 +51,9 @@ struct ApiEnv {
   std::function<void(const std::string& peer)> hang_up = nullptr;    // closes the connection with this PeerOf
   std::function<Pulse(const std::string& peer)> pulse_of = nullptr;  // of the same
   std::shared_ptr<LeaseKeeper> leases = nullptr;                     // of the streams that have a concurrency
-  // WaitTask calls read on a thread of their own, so that thousands of them hold up no other read.
+  // Calls that wait for an end read on a thread of their own, so that thousands of them hold up no other read.
   connections::Quota looks{"fila:waits"};
-  std::atomic<size_t> task_waits{0};
+  EndWaiters waiters{};
 };
 
 // The metadata, deadline and caller of a new call.

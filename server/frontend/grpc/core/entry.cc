@@ -127,6 +127,16 @@ QueueCheck EntryService::CheckOfOwnQueues(Arrival* arrival) {
   };
 }
 
+void EntryService::RefuseDeniedParts(const v1::SettleRequest& request, SettlePlan* plan, Arrival* arrival) {
+  bool logged = false;
+  for (int i = 0; i < request.parts_size(); ++i) {
+    Refusal& refusal = (*plan)[static_cast<size_t>(i)].refusal;
+    if (refusal) continue;
+    refusal = AuthorizeTargets(arrival->permit.caller, request.parts(i).complete());
+    if (refusal && !std::exchange(logged, true)) LogDenied(arrival, request.queue());
+  }
+}
+
 Refusal EntryService::Arrive(const Door& door, Context* context, Arrival* arrival) {
   arrival->env = door.env;
   arrival->context = context;

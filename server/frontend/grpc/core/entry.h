@@ -21,9 +21,11 @@
 #include "server/frontend/grpc/core/set_member_reader.h"
 #include "server/frontend/grpc/core/stored.h"
 #include "server/frontend/grpc/core/stream_gate.h"
+#include "server/frontend/grpc/core/wait_call.h"
 #include "server/frontend/shared/access/audit_text.h"
 #include "server/frontend/shared/requests/bounds.h"
 #include "server/frontend/shared/requests/enqueue_plan.h"
+#include "server/frontend/shared/requests/validation.h"
 
 namespace fila::api {
 
@@ -35,6 +37,12 @@ enum class Deadline { kChecked, kIgnored };
 
 // For a request that needs no check.
 using NoPlan = std::monostate;
+
+// For a read of a set, which can wait for its end.
+struct StoredWait {
+  absl::Duration wait;
+  EndKey key = EndKey::kAny;
+};
 
 // Checks a request, and fills in what its handler needs.
 template <typename Request, typename Plan>
@@ -64,18 +72,22 @@ class EntryService final : public MethodTable {
   // The next three are for schedules and sets. The entry reads them as in stored.h, and the handlers get only those
   // that the caller may use. They run on the thread for blocking reads, except for `answer`.
 
-  // `fill` gets a page with only the one that the request names.
+  // `fill` gets a page with only the one that the request names. It gets that again while the call waits for its end.
   template <typename Request, typename Page, typename Response>
-  void GetStored(const char* method, Planner<Request, NoPlan> planner, void (*fill)(const Page&, Response*)) {
-    const auto start = [fill](const Arrival& arrival, const Request& request, NoPlan&&, Response* response) {
-      return ReadCall::Start(arrival, request.consistency(), [arrival, &request, fill, response](std::string*) {
+  void GetStored(const char* method, Planner<Request, StoredWait> planner, Sight (*fill)(const Page&, Response*)) {
+    const auto start = [fill](const Arrival& arrival, const Request& request, StoredWait&& plan, Response* response) {
+      const auto look = [backend = arrival.env->backend, &request, fill, response](const Permit& permit) {
         Page page;
-        grpc::Status status = Stored<Page>::Find(arrival.env->backend, arrival.permit, request.name(), &page);
-        if (status.ok()) fill(page, response);
-        return status;
-      });
+        const grpc::Status status = Stored<Page>::Find(backend, permit, request.name(), &page);
+        return status.ok() ? fill(page, response) : Sight{.status = status};
+      };
+      if (plan.wait > absl::ZeroDuration()) {
+        return StartWait(arrival, plan.wait, {.key = plan.key, .queue = std::nullopt, .look = look});
+      }
+      return ReadCall::Start(arrival, request.consistency(),
+                             [look, permit = arrival.permit](std::string*) { return look(permit).status; });
     };
-    AddThrough<Request, NoPlan, Response>(method, LaterDoorOf(method, Deadline::kChecked), planner, start);
+    AddThrough<Request, StoredWait, Response>(method, LaterDoorOf(method, Deadline::kChecked), planner, start);
   }
 
   // The plan is the size of the page. `complete` can read more about the items, which the caller may all see.
@@ -210,6 +222,8 @@ class EntryService final : public MethodTable {
   static void LogDenied(Arrival* arrival, std::optional<std::string_view> queue);
   // For a batch whose tasks name their queues. It logs the first one that is denied.
   static QueueCheck CheckOfOwnQueues(Arrival* arrival);
+  // A part with a forbidden next task fails alone. It logs the first one.
+  static void RefuseDeniedParts(const v1::SettleRequest& request, SettlePlan* plan, Arrival* arrival);
 
   template <typename Search, typename Request, typename Plan, typename Response>
   static grpc::ServerUnaryReactor* StartSearch(const Arrival& arrival, const Request& request, Plan&& plan,
@@ -235,7 +249,8 @@ class EntryService final : public MethodTable {
       }
       return start(arrival, request->message, std::move(plan), response);
     };
-    if constexpr (std::is_same_v<Plan, EnqueuePlan> || requires(Request request) { request.follow_ups(); }) {
+    if constexpr (std::is_same_v<Plan, EnqueuePlan> || std::is_same_v<Plan, CompletionPlan> ||
+                  std::is_same_v<Plan, SettlePlan>) {
       const auto refuse = [door](Context* context, const Dropped<Request>* request, grpc::ByteBuffer*) {
         // Only Enqueue counts every byte. In a batch or a completion, an oversized payload or result does not count.
         const size_t counted_bytes = std::is_same_v<Request, v1::EnqueueRequest> ? request->bytes : 0;
@@ -269,6 +284,7 @@ class EntryService final : public MethodTable {
       LogDenied(arrival, queue);
       return denied;
     }
+    if constexpr (std::is_same_v<Plan, SettlePlan>) RefuseDeniedParts(request, plan, arrival);
     if constexpr (std::is_base_of_v<google::protobuf::Message, Request>) {
       if (permit.audited() && !IsCheckedLater(door.rule->scope) && !IsDryRun(request)) {
         permit.Log(queue, AuditText(request));

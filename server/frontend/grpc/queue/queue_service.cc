@@ -3,11 +3,12 @@
 
 #include "absl/time/clock.h"
 #include "server/frontend/grpc/core/entry.h"
-#include "server/frontend/grpc/queue/complete_call.h"
+#include "server/frontend/grpc/queue/completion.h"
 #include "server/frontend/grpc/queue/consume_call.h"
 #include "server/frontend/grpc/queue/dequeue_call.h"
 #include "server/frontend/grpc/queue/enqueue_stream_call.h"
-#include "server/frontend/grpc/queue/wait_call.h"
+#include "server/frontend/grpc/queue/settle_call.h"
+#include "server/frontend/grpc/queue/task_wait.h"
 #include "server/frontend/grpc/queue/worker_calls.h"
 #include "server/frontend/shared/requests/bounds.h"
 #include "server/frontend/shared/requests/replies.h"
@@ -48,18 +49,13 @@ template <typename Request, typename Response>
 grpc::ServerUnaryReactor* UpdateLeases(const Arrival& arrival, const Request& request, std::string&& command,
                                        Response* response) {
   if constexpr (requires { request.worker_id(); }) {
-    HearWorker(arrival, request);
+    HearWorker(arrival, request.queue(), request);
   } else {
     HearWorker(arrival, request.queue(), request.leases(0));
   }
   return StartCommand(arrival, CommandClass::kFollowUp, std::move(command), [&request, response](const auto& result) {
     return FillLeaseUpdate(request, result.update(), response) ? grpc::Status::OK : ToGrpcStatus(Unreadable());
   });
-}
-
-Refusal PlanNamedExtend(const v1::ExtendLeaseRequest& request, const ApiSettings& settings, std::string* command) {
-  if (Refusal r = CheckName(request.worker_id(), kWorkerIdBytesMax, "worker_id", "WORKER_ID_INVALID")) return r;
-  return PlanExtend(request, settings, command);
 }
 
 // For the plans that need the wall clock.
@@ -78,14 +74,19 @@ void AddQueueMethods(EntryService* service) {
   service->BidiStream<ConsumeCall, v1::ConsumeResponse>("Consume");
   service->Unary("Ack", &PlanAck, &UpdateLeases<v1::AckRequest, v1::AckResponse>);
   service->Unary("Nack", &PlanNack, &UpdateLeases<v1::NackRequest, v1::NackResponse>);
-  service->Unary("ExtendLease", &PlanNamedExtend, &UpdateLeases<v1::ExtendLeaseRequest, v1::ExtendLeaseResponse>);
-  const std::function complete = [refused = std::make_shared<RefusedCompletions>()](
-                                     const Arrival& arrival, const v1::CompleteAndEnqueueRequest& request,
-                                     CompletionPlan&& plan, v1::CompleteAndEnqueueResponse* response) {
+  service->Unary("ExtendLease", &PlanExtend, &UpdateLeases<v1::ExtendLeaseRequest, v1::ExtendLeaseResponse>);
+  const auto refused = std::make_shared<RefusedCompletions>();
+  const std::function complete = [refused](const Arrival& arrival, const v1::CompleteAndEnqueueRequest& request,
+                                           CompletionPlan&& plan, v1::CompleteAndEnqueueResponse* response) {
     return StartCompletion(arrival, request, std::move(plan), response, refused.get());
   };
   service->Unary("CompleteAndEnqueue", &PlanCompletion, complete);
-  service->Unary("WaitTask", &PlanWait, &WaitCall::Start);
+  const std::function settle = [refused](const Arrival& arrival, const v1::SettleRequest& request, SettlePlan&& plan,
+                                         v1::SettleResponse* response) {
+    return StartSettle(arrival, request, std::move(plan), response, refused.get());
+  };
+  service->Unary("Settle", &PlanSettle, settle);
+  service->Unary("WaitTask", &PlanWait, &WaitTask);
   AddRevokeMethods(service);
 }
 

@@ -10,29 +10,25 @@ constexpr double kTrialBytesPerSecond = 32 << 10;
 
 }  // namespace
 
-RefusedCompletions::Key RefusedCompletions::KeyOf(const Request& request) {
-  return {request.queue(), request.lease().lease_token(), request.ByteSizeLong()};
-}
-
-void RefusedCompletions::Add(const Request& request, std::string long_queue) {
+void RefusedCompletions::Add(const Key& key, std::string long_queue) {
   const std::lock_guard lock(mutex_);
   if (long_queues_.size() >= kRefusedCompletionsMax) long_queues_.clear();
-  long_queues_[KeyOf(request)] = std::move(long_queue);
+  long_queues_[key] = std::move(long_queue);
 }
 
-std::optional<std::string> RefusedCompletions::Find(const Request& request) {
+std::optional<std::string> RefusedCompletions::Find(const Key& key) {
   const std::lock_guard lock(mutex_);
   if (long_queues_.empty()) return std::nullopt;
-  const auto found = long_queues_.find(KeyOf(request));
+  const auto found = long_queues_.find(key);
   return found == long_queues_.end() ? std::nullopt : std::optional(found->second);
 }
 
-void RefusedCompletions::Remove(const Request& request, bool taken) {
+void RefusedCompletions::Remove(const Key& key, bool taken) {
   const std::lock_guard lock(mutex_);
-  const auto removed = long_queues_.extract(KeyOf(request));
+  const auto removed = long_queues_.extract(key);
   if (!taken || removed.empty() || !removed.mapped().empty()) return;
-  long_queues_.erase(long_queues_.lower_bound({request.queue(), 0, 0}),
-                     long_queues_.upper_bound({request.queue(), UINT64_MAX, SIZE_MAX}));
+  long_queues_.erase(long_queues_.lower_bound({key.queue, 0, 0}),
+                     long_queues_.upper_bound({key.queue, UINT64_MAX, SIZE_MAX}));
   pause_ = absl::ZeroDuration();
 }
 

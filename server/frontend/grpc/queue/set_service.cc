@@ -4,6 +4,7 @@
 
 #include "common/proto/proto_time.h"
 #include "common/text/follow_up_id.h"
+#include "server/common/tasks/set_states.h"
 #include "server/frontend/grpc/core/entry.h"
 #include "server/frontend/shared/requests/admin_validation.h"
 #include "server/frontend/shared/requests/bounds.h"
@@ -93,16 +94,25 @@ grpc::Status AnswerDelete(const v1::DeleteSetRequest& request, const Tombstone&,
   return AnswerSetChange(request.name(), result.set(), response);
 }
 
-void GetSet(const storage::v1::SetPage& found, v1::GetSetResponse* response) {
+Refusal PlanGetSet(const v1::GetSetRequest& request, const ApiSettings& /*settings*/, StoredWait* plan) {
+  if (Refusal refusal = CheckSetOrFollowUp(request.name())) return refusal;
+  if (Refusal refusal = CheckConsistency(request.consistency())) return refusal;
+  const uint64_t number = SetNumberIn(request.name());
+  plan->key = number == 0 ? EndOfSet(request.name()) : EndOfSet(number);
+  return ReadWait(request.wait(), &plan->wait);
+}
+
+Sight GetSet(const storage::v1::SetPage& found, v1::GetSetResponse* response) {
   const storage::v1::SetState& set = found.sets(0);
+  response->Clear();
   FillSet(set, response->mutable_set());
   response->set_index(found.index());
-  if (!set.from_outbox()) return;
   const auto since = [&found](int64_t time_us) {
     return ToProto(absl::Microseconds(std::max<int64_t>(found.now_us() - time_us, 0)));
   };
-  *response->mutable_since_open() = since(set.opened_us());
-  if (set.closed()) *response->mutable_since_close() = since(set.closed_us());
+  if (set.from_outbox()) *response->mutable_since_open() = since(set.opened_us());
+  if (set.from_outbox() && set.closed()) *response->mutable_since_close() = since(set.closed_us());
+  return {.has_ended = EndsWaits(set), .queue = set.queue()};
 }
 
 void ListSets(const storage::v1::SetPage& page, v1::ListSetsResponse* response) {
@@ -123,17 +133,13 @@ void AddSetMethods(EntryService* service) {
     *tombstone = request.force() ? Tombstone::kFound : Tombstone::kHidden;
     return CheckSetOrFollowUp(request.name());
   };
-  const auto check_get = [](const v1::GetSetRequest& request, const ApiSettings&, NoPlan*) {
-    const Refusal refusal = CheckSetOrFollowUp(request.name());
-    return refusal ? refusal : CheckConsistency(request.consistency());
-  };
   const auto check_list = [](const v1::ListSetsRequest& request, const ApiSettings&, uint32_t* page_size) {
     const std::string name = SetNumberIn(request.page_token()) == 0 ? request.page_token() : "";
     return CheckPageOfNames(request.page_size(), name, request.consistency(), page_size);
   };
   service->Unary("OpenSet", &PlanOpenSet, &OpenSet);
   service->ChangeStored("CloseSet", check_close, &CloseSet, &AnswerClose);
-  service->GetStored<v1::GetSetRequest>("GetSet", check_get, &GetSet);
+  service->GetStored<v1::GetSetRequest>("GetSet", &PlanGetSet, &GetSet);
   service->ListStored<v1::ListSetsRequest, uint32_t>("ListSets", check_list, &ListSets);
   service->ChangeStored("DeleteSet", check_delete, &DeleteSet, &AnswerDelete);
   AddSetMemberMethods(service);

@@ -37,16 +37,15 @@ void HearWorker(const Arrival& arrival, const std::string& queue, const v1::Leas
   arrival.env->workers->HearHolder(QueueOrDefault(queue), lease.lease_token(), absl::ZeroDuration());
 }
 
-void HearWorker(const Arrival& arrival, const v1::ExtendLeaseRequest& request) {
+void HearWorker(const Arrival& arrival, const std::string& queue, const v1::ExtendLeaseRequest& request) {
   WorkerRegistry& workers = *arrival.env->workers;
   const absl::Duration lease =
       IsZero(request.lease_duration()) ? arrival.env->settings.lease_default : FromProto(request.lease_duration());
   if (request.worker_id().empty()) {
-    return workers.HearHolder(QueueOrDefault(request.queue()), request.leases(0).lease_token(), lease);
+    return workers.HearHolder(QueueOrDefault(queue), request.leases(0).lease_token(), lease);
   }
   const grpc::CallbackServerContext& context = *arrival.context;
-  workers.Hear(CallOf(context, CallerAddress(context), request.queue(), request.worker_id(), request.worker_info()),
-               lease);
+  workers.Hear(CallOf(context, CallerAddress(context), queue, request.worker_id(), request.worker_info()), lease);
 }
 
 }  // namespace fila::api

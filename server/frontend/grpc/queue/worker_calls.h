@@ -16,7 +16,7 @@ WorkerRegistry::Visit OpenVisit(WorkerRegistry* workers, const grpc::CallbackSer
 
 // For a valid call that ends `lease`, or several of which it is the first.
 void HearWorker(const Arrival& arrival, const std::string& queue, const v1::LeaseRef& lease);
-void HearWorker(const Arrival& arrival, const v1::ExtendLeaseRequest& request);
+void HearWorker(const Arrival& arrival, const std::string& queue, const v1::ExtendLeaseRequest& request);
 
 }  // namespace fila::api
 

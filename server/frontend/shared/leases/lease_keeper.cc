@@ -21,8 +21,9 @@ constexpr absl::Duration kStrandedAfter = absl::Seconds(4);
 
 std::shared_ptr<LeaseKeeper> LeaseKeeper::Start(Backend* backend, absl::Duration request_timeout) {
   auto keeper = std::make_shared<LeaseKeeper>(backend, request_timeout);
-  backend->FollowLeases([self = keeper.get()](std::span<const LeaseNews> news) {
+  backend->lease_news().Follow([self = keeper.get()](std::span<const LeaseNews> news) {
     const std::lock_guard lock(self->mutex_);
+    if (self->watchers_.empty()) return;
     self->leases_.OnNews(news, SteadyTime());
     self->WakeIfNeeded();
   });
@@ -35,7 +36,7 @@ void LeaseKeeper::Stop() {
     const std::lock_guard lock(mutex_);
     if (std::exchange(stopping_, true)) return;
   }
-  backend_->FollowLeases(nullptr);
+  backend_->lease_news().Follow(nullptr);
   woken_.notify_one();
   thread_.join();
 }

@@ -6,7 +6,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,7 +17,9 @@
 #include "fila/storage/v1/command.pb.h"
 #include "fila/v1/cluster.pb.h"
 #include "server/common/tasks/call.h"
+#include "server/common/tasks/end_key.h"
 #include "server/common/tasks/lease_news.h"
+#include "server/frontend/shared/requests/feed.h"
 #include "server/frontend/shared/requests/local_reads.h"
 
 namespace fila::api {
@@ -30,9 +31,6 @@ using Done = std::function<void(CallOutcome&&)>;
 // Gets the disk of a node that may become a peer. UNAVAILABLE: it does not answer. ALREADY_EXISTS: another process
 // votes with its id. FAILED_PRECONDITION: it does not fit. Called once, on any thread. Must not block.
 using NewcomerChecked = std::function<void(absl::StatusOr<Incarnation>)>;
-
-// Called on the apply thread, in the order of the log. Must not block.
-using LeaseFollower = std::function<void(std::span<const LeaseNews>)>;
 
 // The leader, as far as this node knows.
 struct LeaderHint {
@@ -112,8 +110,9 @@ class Backend {
   // Call this when the caller is gone. Drops `done` without calling it, and releases the tasks that the call still
   // leases.
   virtual void Cancel(Ticket ticket) = 0;
-  // Replaces the last follower, which is not called after this. Null: none.
-  virtual void FollowLeases(LeaseFollower /*follower*/) {}
+  // What the entries that this node applies have done.
+  Feed<LeaseNews>& lease_news() { return lease_news_; }
+  Feed<EndKey>& ends() { return ends_; }
 
   // Returns a Lamport time above `observed` from this node's clock, for responses that need no other call to the node.
   virtual uint64_t Lamport(uint64_t observed) = 0;
@@ -153,6 +152,10 @@ class Backend {
                                                                 absl::Duration /*limit*/) {
     return v1::CatchUpClockResponse();
   }
+
+ private:
+  Feed<LeaseNews> lease_news_;
+  Feed<EndKey> ends_;
 };
 
 }  // namespace fila::api

@@ -48,6 +48,15 @@ struct CompletionPlan {
 // Reads the wall clock, for deliver_at.
 Refusal PlanCompletion(const v1::CompleteAndEnqueueRequest& request, const ApiSettings& settings, CompletionPlan* plan);
 
+struct PartPlan {
+  Refusal refusal;  // the part fails alone
+  CompletionPlan planned;
+};
+using SettlePlan = std::vector<PartPlan>;
+Refusal PlanSettle(const v1::SettleRequest& request, const ApiSettings& settings, SettlePlan* plan);
+
+// For the field `wait` of a request.
+Refusal ReadWait(const google::protobuf::Duration& asked, absl::Duration* wait);
 Refusal PlanWait(const v1::WaitTaskRequest& request, const ApiSettings& settings, absl::Duration* wait);
 
 }  // namespace fila::api

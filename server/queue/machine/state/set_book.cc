@@ -152,6 +152,7 @@ void SetBook::Forget(SetState* set) {
   PlanLook(set);
   ledger_.Delete(SetKey(set->name(), &key_));
   if (IsTombstone(*set)) return;
+  WakeWaits(*set);
   ledger_.Delete(SetNumberKey(RowKind::kSetNumber, set->number(), &key_));
   if (set->lists_members() && set->pending() + set->done() + set->failed() > 0) {
     ledger_.Put(SetNumberKey(RowKind::kSetSweep, set->number(), &key_), "");
@@ -195,6 +196,11 @@ uint64_t SetBook::RequiredSet(std::string_view name) {
 void SetBook::Put(const SetState& set) {
   std::ignore = set.SerializeToString(&value_);
   ledger_.Put(SetKey(set.name(), &key_), value_);
+  if (EndsWaits(set)) WakeWaits(set);
+}
+
+void SetBook::WakeWaits(const SetState& set) {
+  hints_.ended.insert(hints_.ended.end(), {EndOfSet(set.name()), EndOfSet(set.number())});
 }
 
 bool SetBook::FindUnfinished(std::string_view name, SetState* set) { return Find(name, set) && !set->finished(); }

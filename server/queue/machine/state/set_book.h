@@ -20,6 +20,7 @@
 #include "fila/storage/v1/command.pb.h"
 #include "server/queue/machine/state/applied_entry.h"
 #include "server/queue/machine/state/member_records.h"
+#include "server/queue/outcome.h"
 
 namespace fila::queue {
 
@@ -33,8 +34,8 @@ inline constexpr std::array<std::string_view, 3> kSetHeaders = {"fila-set", "fil
 // Where a function takes the number of a set, that can be 0, or the set can be gone. Not thread-safe.
 class SetBook {
  public:
-  SetBook(const AppliedEntry& entry, Ledger& ledger, MetaRow& meta)
-      : entry_(entry), ledger_(ledger), meta_(meta), records_(ledger, meta) {}
+  SetBook(const AppliedEntry& entry, Ledger& ledger, MetaRow& meta, Hints& hints)
+      : entry_(entry), ledger_(ledger), meta_(meta), hints_(hints), records_(ledger, meta) {}
 
   MemberRecords& records() { return records_; }
 
@@ -86,6 +87,7 @@ class SetBook {
   storage::v1::SetStatus Compare(const storage::v1::SetState& set, const storage::v1::SetDefinition& definition);
   // Lets a finished set go on under the id of its follow-up task.
   void GiveUpName(storage::v1::SetState* set);
+  void WakeWaits(const storage::v1::SetState& set);
   void PutTombstone(const storage::v1::SetState& set);
   void JoinParent(storage::v1::SetState* set, storage::v1::SetState* parent);
   void FailInParent(const storage::v1::SetState& set);
@@ -99,6 +101,7 @@ class SetBook {
   const AppliedEntry& entry_;
   Ledger& ledger_;
   MetaRow& meta_;
+  Hints& hints_;
   MemberRecords records_;
   std::vector<std::string> emptied_;
   std::string key_;

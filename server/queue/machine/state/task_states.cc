@@ -213,6 +213,7 @@ void TaskStates::RemoveAll(CachedQueue* queue) {
   queues_.Touch(queue);
   const bool empty = row.tasks() == 0 && row.oldest >= row.removed_below;
   if (empty && entry_.version >= kApplyVersionOfLargeSweeps) row.oldest = meta_.next_sequence;
+  if (row.tasks() > 0) hints_.ended.push_back(EndKey::kAny);
   meta_.task_count -= row.tasks();
   hints_.counts.cancelled += row.tasks();
   row.ready = row.leased = row.delayed = row.dead = row.returned = row.laned = row.suspects = row.resuming = 0;
@@ -334,6 +335,7 @@ void TaskStates::MarkDead(CachedQueue* queue, std::string_view task_id, TaskRow*
   queue->row.dead_from = std::min(queue->row.dead_from, row->sequence);
   ++queue->row.dead;
   ++hints_.counts.dead;
+  hints_.ended.push_back(EndOfTask(queue->name, task_id));
   NoteEvent(*queue, queue->row.dead == 1 ? TaskEvent::kFirstDead : TaskEvent::kMoreDead, hints_);
   hints_.dead.push_back({queue->name, std::string(task_id), row->attempt});
 }
@@ -383,6 +385,7 @@ void TaskStates::MakeDelayed(CachedQueue* queue, std::string_view task_id, TaskR
 void TaskStates::Retire(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end, bool in_history) {
   const uint32_t number = queue->row.number;
   const bool removed = IsRemoved(queue->row, *row);
+  hints_.ended.push_back(EndOfTask(queue->name, task_id));
   --meta_.task_count;
   queue->row.bytes -= row->content_bytes;
   memberships_.End({*queue, task_id, row}, end);
