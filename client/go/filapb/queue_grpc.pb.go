@@ -121,7 +121,8 @@ type QueueServiceClient interface {
 	// Extends leases to lease_duration from now, but not past their time limits. Returns one status per lease, in order.
 	ExtendLease(ctx context.Context, in *ExtendLeaseRequest, opts ...grpc.CallOption) (*ExtendLeaseResponse, error)
 	// Settles many tasks of a queue in one call, each in its own way. Every part works like the call of that name, and
-	// succeeds or fails alone. Returns one result per part, in order. The parts can take effect in any order.
+	// succeeds or fails alone. Returns one result per part, in order. The parts can take effect in any order. If the
+	// node could serve none of them, as when it has no leader, the call fails as a whole.
 	Settle(ctx context.Context, in *SettleRequest, opts ...grpc.CallOption) (*SettleResponse, error)
 	// Revokes tasks by a key, in whatever queue they are; Celery's revoke() uses this. A task has a key if it was added
 	// with the header `fila-revoke-key: SCOPE/KEY`. It stays revoked until it ends, and its delay ends now. A scope also
@@ -347,7 +348,8 @@ type QueueServiceServer interface {
 	// Extends leases to lease_duration from now, but not past their time limits. Returns one status per lease, in order.
 	ExtendLease(context.Context, *ExtendLeaseRequest) (*ExtendLeaseResponse, error)
 	// Settles many tasks of a queue in one call, each in its own way. Every part works like the call of that name, and
-	// succeeds or fails alone. Returns one result per part, in order. The parts can take effect in any order.
+	// succeeds or fails alone. Returns one result per part, in order. The parts can take effect in any order. If the
+	// node could serve none of them, as when it has no leader, the call fails as a whole.
 	Settle(context.Context, *SettleRequest) (*SettleResponse, error)
 	// Revokes tasks by a key, in whatever queue they are; Celery's revoke() uses this. A task has a key if it was added
 	// with the header `fila-revoke-key: SCOPE/KEY`. It stays revoked until it ends, and its delay ends now. A scope also

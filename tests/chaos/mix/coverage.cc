@@ -47,9 +47,11 @@ constexpr auto kExemptions = std::to_array<Exemption>({
     {".default_burst", "only responses have it"},
 });
 
-// Maps, durations and the like count as single values.
+// Maps, durations and the like count as single values. So do the parts of a Settle: stories send half of their acks
+// and the like that way, and their fields count for the call of that name.
 bool HasOwnFields(const FieldDescriptor& field) {
   return field.message_type() != nullptr && !field.is_map() &&
+         field.containing_type() != v1::SettlePart::descriptor() &&
          field.message_type()->file()->package() != "google.protobuf";
 }
 

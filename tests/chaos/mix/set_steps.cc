@@ -94,7 +94,7 @@ void EveryWayToFail(Story& s) {
   s.Call("Enqueue", "queue: '$q-late' task { set: '$q' ttl { seconds: 1 } }");
   s.Call("PurgeQueue").Is("cancelled", "1");
   s.Call("DeleteQueue", "queue: '$q-gone' force: true");
-  s.Await("GetSet", kOwnSet, "set.state", "SET_STATE_FINISHED");
+  s.Await("GetSet", StrCat(kOwnSet, " wait { seconds: 2 }"), "set.state", "SET_STATE_FINISHED");
   ExpectFollowUp(s, 1, 5, 2);
 }
 

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "client/cpp/base/failure.h"
+#include "fila/v1/queue.pb.h"
 #include "tests/chaos/mix/http_client.h"
 #include "tests/integration/process.h"
 
@@ -56,6 +57,34 @@ void AbandonIfPartFailed(const Reply& reply) {
   }
 }
 
+// Null if the method can't be a part of a Settle.
+const google::protobuf::FieldDescriptor* PartFor(const MethodDescriptor& method) {
+  const google::protobuf::Descriptor& part = *v1::SettlePart::descriptor();
+  for (int i = 0; i < part.field_count(); ++i) {
+    if (part.field(i)->message_type() == method.input_type()) return part.field(i);
+  }
+  return nullptr;
+}
+
+// Returns the part's result as if it were that of a call.
+Reply ExchangeInSettle(const Endpoint& node, Transport transport, const google::protobuf::FieldDescriptor& field,
+                       const Message& request, absl::Duration deadline) {
+  v1::SettleRequest settle;
+  const auto* queue = request.GetDescriptor()->FindFieldByName("queue");
+  settle.set_queue(request.GetReflection()->GetString(request, queue));
+  Message* part = v1::SettlePart::GetReflection()->MutableMessage(settle.add_parts(), &field);
+  part->CopyFrom(request);
+  part->GetReflection()->ClearField(part, queue);
+  Reply reply = Exchange(node, transport, FindMethod("Settle"), settle, deadline);
+  if (reply.status.code() != 0) return reply;
+  const std::shared_ptr<const Message> response = reply.responses.at(0);
+  const v1::SettleResult& result = dynamic_cast<const v1::SettleResponse&>(*response).results().at(0);
+  const auto* answer = v1::SettleResult::descriptor()->FindFieldByName(field.name());
+  reply.status = result.error();
+  reply.responses = {{response, &v1::SettleResult::GetReflection()->GetMessage(result, answer)}};
+  return reply;
+}
+
 void ExpectEnd(const Reply& reply, const std::string& reason) {
   reply.Expect(reason.empty() ? reply.status.code() == 0 : ReasonOf(reply.status) == reason,
                reason.empty() ? "success" : reason);
@@ -94,13 +123,15 @@ const Endpoint& Story::Node() {
   return stage_->nodes[static_cast<size_t>(node_ - 1)];
 }
 
-Reply Story::Send(const MethodDescriptor& method, const std::string& text, IfUnknown if_unknown) {
+Reply Story::Send(const MethodDescriptor& method, const std::string& text, IfUnknown if_unknown, Form form) {
   const std::unique_ptr<Message> request = Request(method, text);
   const Transport transport = HasRoute(method) ? transport_ : Transport::kGrpc;
+  const auto* part = form == Form::kMaybeInSettle && random_.Below(2) == 0 ? PartFor(method) : nullptr;
   for (const absl::Time began = absl::Now();;) {
-    Reply reply = Exchange(Node(), transport, method, *request, Deadline());
-    reply.call = absl::StrCat(NameOf(transport), " ", method.name(), " at node ", node_, " in ", name_, ": ",
-                              text.substr(0, kCallBytesShown));
+    Reply reply = part != nullptr ? ExchangeInSettle(Node(), transport, *part, *request, Deadline())
+                                  : Exchange(Node(), transport, method, *request, Deadline());
+    reply.call = absl::StrCat(NameOf(transport), part != nullptr ? " Settle with " : " ", method.name(), " at node ",
+                              node_, " in ", name_, ": ", text.substr(0, kCallBytesShown));
     if (reply.status.code() == 0) used_.Add(transport, method, *request);
     if (!FaultExplains(reply.status)) {
       AbandonIfPartFailed(reply);
@@ -116,15 +147,16 @@ Reply Story::Send(const MethodDescriptor& method, const std::string& text, IfUnk
 
 Reply Story::Try(const std::string& method, const std::string& request) {
   const MethodDescriptor& found = FindMethod(method);
-  return Send(found, request, OnlyReads(found) ? IfUnknown::kRepeat : IfUnknown::kAbandon);
+  return Send(found, request, OnlyReads(found) ? IfUnknown::kRepeat : IfUnknown::kAbandon, Form::kOwnCall);
 }
 
 Reply Story::Insist(const std::string& method, const std::string& request) {
-  return Send(FindMethod(method), request, IfUnknown::kRepeat);
+  return Send(FindMethod(method), request, IfUnknown::kRepeat, Form::kMaybeInSettle);
 }
 
 Reply Story::Call(const std::string& method, const std::string& request) {
-  Reply reply = Try(method, request);
+  const MethodDescriptor& found = FindMethod(method);
+  Reply reply = Send(found, request, OnlyReads(found) ? IfUnknown::kRepeat : IfUnknown::kAbandon, Form::kMaybeInSettle);
   ExpectEnd(reply, "");
   return reply;
 }

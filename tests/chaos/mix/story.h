@@ -78,7 +78,7 @@ class Story {
   // Makes a call and returns its answer or error. Errors that a fault explains are not returned: the call is repeated
   // if it did nothing or only reads, and otherwise the story is abandoned.
   Reply Try(const std::string& method, const std::string& request = "");
-  // The same for a call that must succeed.
+  // The same for a call that must succeed. If it can be a part of a Settle, it is one half of the time.
   Reply Call(const std::string& method, const std::string& request = "");
   // The same for a call that must fail with this reason.
   void Refused(const std::string& reason, const std::string& method, const std::string& request = "");
@@ -111,9 +111,10 @@ class Story {
 
  private:
   enum class IfUnknown { kAbandon, kRepeat };
+  enum class Form { kOwnCall, kMaybeInSettle };
 
   std::unique_ptr<Message> Request(const MethodDescriptor& method, const std::string& text) const;
-  Reply Send(const MethodDescriptor& method, const std::string& text, IfUnknown if_unknown);
+  Reply Send(const MethodDescriptor& method, const std::string& text, IfUnknown if_unknown, Form form);
   // Returns a node that answers, so that stories go on while another one is broken.
   const Endpoint& Node();
   absl::Duration Deadline() const;

@@ -63,6 +63,25 @@ void SeveralQueues(Story& s) {
   s.Refused("TASK_QUEUE_NOT_ALLOWED", "Enqueue", "task { queue: '$q' }");
 }
 
+void PartsOfASettle(Story& s) {
+  s.Call("CreateQueue", "queue: '$q-full' settings { max_tasks: 1 }");
+  s.Call("EnqueueBatch", Tasks(5)).Counts("results.receipt", 5);
+  const auto one = [&s] { return absl::StrReplaceAll(Take(s).Leases(), {{"leases {", "lease {"}}); };
+  std::string parts = StrCat("parts { ack {", Take(s).Leases(), "} }");
+  absl::StrAppend(&parts, "parts { nack {", Take(s).Leases(), "reject: true } }");
+  absl::StrAppend(&parts, "parts { extend {", Take(s).Leases(), "lease_duration { seconds: 3600 } } }");
+  absl::StrAppend(&parts, "parts { complete {", one(), "follow_ups { queue: '$q' task {} } } }");
+  const std::string too_many = "follow_ups { queue: '$q-full' task {} }";
+  absl::StrAppend(&parts, "parts { complete {", one(), too_many, too_many, "} }");
+  s.Call("Settle", parts)
+      .Settled("results.ack.results.status", 1)
+      .Settled("results.nack.results.status", 1)
+      .Settled("results.extend.results.status", 1)
+      .Settled("results.complete.status", 1)
+      .Is("results.error.code", "8");
+  ExpectCounts(s, "1 2 0 1");
+}
+
 void Repeats(Story& s) {
   Add(s, "a", kTaskFields);
   s.Call("Enqueue", StrCat("task { task_id: 'a'", kTaskFields, "}"))
@@ -335,6 +354,7 @@ void AddToArchive(Story& s) {
 std::vector<Step> TaskSteps() {
   return {{"EveryWayToAdd", EveryWayToAdd},
           {"SeveralQueues", SeveralQueues},
+          {"PartsOfASettle", PartsOfASettle},
           {"Repeats", Repeats},
           {"TheDefaultQueue", TheDefaultQueue},
           {"TheLifeOfALease", TheLifeOfALease},

@@ -51,6 +51,9 @@ CASES = {
     "CompleteAndEnqueue": [
         Case(MAIL | {"lease": LEASE, "follow_ups": [MAIL | {"task": {}}, {"queue": "next", "task": {}}]},
              "dequeue:mail enqueue:mail enqueue:next")],
+    "Settle": [Case(MAIL | {"parts": [{"ack": {"leases": [LEASE]}}]}, "dequeue:mail"),
+               Case(MAIL | {"parts": [{"complete": {"lease": LEASE, "follow_ups": [{"queue": "next", "task": {}}]}}]},
+                    "dequeue:mail enqueue:next")],
     "Revoke": [Case({"scope": "mail", "keys": ["one"]}, "revoke:mail")],
     "CheckRevoked": [Case(MAIL | {"scope": "other", "tasks": [{"task_id": "one", "key": "one"}]}, "dequeue:mail")],
     "ListQueues": [Case({}, "monitor:*")],
@@ -89,7 +92,7 @@ CASES = {
                 Case({"name": "page", "queue": "other", "task": {"set": "absent"}}, "enqueue:other", False,
                      Code.FAILED_PRECONDITION)],
     "CloseSet": [Case(ALBUM, "enqueue:mail")],
-    "GetSet": [Case(ALBUM, "enqueue:mail")],
+    "GetSet": [Case(ALBUM, "enqueue:mail"), Case(ALBUM | {"wait": "0.001s"}, "enqueue:mail")],
     "ListSets": [Case({}, "enqueue:mail")],
     "DeleteSet": [Case(ALBUM, "enqueue:mail", True)],
     "ListSetMembers": [Case(ALBUM, "enqueue:mail")],
@@ -157,7 +160,7 @@ def code_of(name, response):
     """Some methods end with OK, and refuse in their response."""
     if name == "EnqueueStream" and response.results:
         return CODES[response.results[0].result.error.code]
-    if name == "EnqueueBatch":
+    if name in ("EnqueueBatch", "Settle"):
         return CODES[max(result.error.code for result in response.results)]
     lists = {"ListSchedules": "schedules", "ListSets": "sets", "ListFailures": "failures", "FindTask": "tasks",
              "ListGroups": "groups"}
@@ -195,7 +198,7 @@ class Permissions(unittest.TestCase):
             return CODES[json.loads(answer)["code"]]
         if name == "WatchEvents":  # server-sent events
             return Code.OK
-        if name == "EnqueueBatch":  # the details of its errors have types that the stubs don't know
+        if name in ("EnqueueBatch", "Settle"):  # the details of their errors have types that the stubs don't know
             return CODES[max((result.get("error") or {"code": 0})["code"] for result in json.loads(answer)["results"])]
         return code_of(name, json_format.Parse(answer, MESSAGES[METHODS[name].output_type.name]()))
 

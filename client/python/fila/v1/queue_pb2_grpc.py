@@ -201,7 +201,8 @@ class QueueServiceServicer(object):
 
     def Settle(self, request, context):
         """Settles many tasks of a queue in one call, each in its own way. Every part works like the call of that name, and
-        succeeds or fails alone. Returns one result per part, in order. The parts can take effect in any order.
+        succeeds or fails alone. Returns one result per part, in order. The parts can take effect in any order. If the
+        node could serve none of them, as when it has no leader, the call fails as a whole.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
