@@ -185,7 +185,7 @@ void TaskMachine::Answer(const CachedQueue& queue, std::string_view task_id, con
     header->set_name(name.data(), name.size());
     header->set_value(value.data(), value.size());
   });
-  task->set_payload(payload.data(), payload.size());
+  task->mutable_payload()->assign(payload);  // set_payload would copy it twice
 }
 
 void TaskMachine::SpendCredit(CachedQueue* queue, size_t deliveries) {

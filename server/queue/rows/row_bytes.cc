@@ -1,40 +1,40 @@
 #include "server/queue/rows/row_bytes.h"
 
+#include <endian.h>
+
 #include <cstring>
 
 #include "common/base/invariant.h"
 
 namespace fila::queue {
+namespace {
+
+template <typename Number>
+void AppendBytesOf(Number number, std::string* out) {
+  out->append(reinterpret_cast<const char*>(&number), sizeof(number));
+}
+
+template <typename Number>
+Number NumberFrom(std::string_view bytes) {
+  Number number = 0;
+  std::memcpy(&number, bytes.data(), sizeof(number));
+  return number;
+}
+
+}  // namespace
 
 void RowWriter::Varint(uint64_t value) {
-  char bytes[10];
-  size_t size = 0;
-  for (; value >= 0x80; value >>= 7) bytes[size++] = static_cast<char>(value | 0x80);
-  bytes[size++] = static_cast<char>(value);
-  out_->append(bytes, size);
+  for (; value >= 0x80; value >>= 7) Byte(static_cast<uint8_t>(value | 0x80));
+  Byte(static_cast<uint8_t>(value));
 }
 
-void RowWriter::Fixed64(uint64_t value) {
-  char bytes[8];
-  for (int i = 0; i < 8; ++i) bytes[i] = static_cast<char>(value >> (8 * i));
-  out_->append(bytes, sizeof(bytes));
-}
-
-void RowWriter::BigEndian32(uint32_t value) {
-  char bytes[4];
-  for (int i = 0; i < 4; ++i) bytes[i] = static_cast<char>(value >> (24 - 8 * i));
-  out_->append(bytes, sizeof(bytes));
-}
-
-void RowWriter::BigEndian64(uint64_t value) {
-  char bytes[8];
-  for (int i = 0; i < 8; ++i) bytes[i] = static_cast<char>(value >> (56 - 8 * i));
-  out_->append(bytes, sizeof(bytes));
-}
+void RowWriter::Fixed64(uint64_t value) { AppendBytesOf<uint64_t>(htole64(value), out_); }
+void RowWriter::BigEndian32(uint32_t value) { AppendBytesOf<uint32_t>(htobe32(value), out_); }
+void RowWriter::BigEndian64(uint64_t value) { AppendBytesOf<uint64_t>(htobe64(value), out_); }
 
 std::string_view RowReader::Take(size_t bytes) {
   FILA_INVARIANT(bytes <= in_.size(), "a row of the task state ends early");
-  const std::string_view taken = in_.substr(0, bytes);
+  const std::string_view taken(in_.data(), bytes);
   in_.remove_prefix(bytes);
   return taken;
 }
@@ -43,32 +43,20 @@ uint8_t RowReader::Byte() { return static_cast<uint8_t>(Take(1)[0]); }
 
 uint64_t RowReader::Varint() {
   uint64_t value = 0;
-  for (int shift = 0; shift < 64; shift += 7) {
-    const uint8_t byte = Byte();
-    value |= uint64_t{byte & 0x7fU} << shift;
-    if (byte < 0x80) return value;
+  for (size_t at = 0; 7 * at < 64; ++at) {
+    FILA_INVARIANT(at < in_.size(), "a row of the task state ends early");
+    const auto byte = static_cast<uint8_t>(in_[at]);
+    value |= uint64_t{byte & 0x7fU} << (7 * at);
+    if (byte >= 0x80) continue;
+    in_.remove_prefix(at + 1);
+    return value;
   }
   FILA_INVARIANT(false, "a number in a row of the task state is too long");
 }
 
-uint64_t RowReader::Fixed64() {
-  const std::string_view bytes = Take(8);
-  uint64_t value = 0;
-  for (int i = 7; i >= 0; --i) value = (value << 8) | static_cast<uint8_t>(bytes[static_cast<size_t>(i)]);
-  return value;
-}
-
-uint32_t RowReader::BigEndian32() {
-  uint32_t value = 0;
-  for (const char byte : Take(4)) value = (value << 8) | static_cast<uint8_t>(byte);
-  return value;
-}
-
-uint64_t RowReader::BigEndian64() {
-  uint64_t value = 0;
-  for (const char byte : Take(8)) value = (value << 8) | static_cast<uint8_t>(byte);
-  return value;
-}
+uint64_t RowReader::Fixed64() { return le64toh(NumberFrom<uint64_t>(Take(sizeof(uint64_t)))); }
+uint32_t RowReader::BigEndian32() { return be32toh(NumberFrom<uint32_t>(Take(sizeof(uint32_t)))); }
+uint64_t RowReader::BigEndian64() { return be64toh(NumberFrom<uint64_t>(Take(sizeof(uint64_t)))); }
 
 std::string_view RowReader::String() {
   const uint64_t size = Varint();

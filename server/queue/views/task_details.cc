@@ -78,7 +78,7 @@ void FillContent(std::string_view content, storage::v1::TaskDetails* task) {
     header->set_name(name.data(), name.size());
     header->set_value(value.data(), value.size());
   });
-  task->set_payload(payload.data(), payload.size());
+  task->mutable_payload()->assign(payload);
 }
 
 void FillContent(std::string_view content, const storage::v1::TaskQuery& query, storage::v1::TaskDetails* task) {

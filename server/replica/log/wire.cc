@@ -23,7 +23,7 @@ void ToWire(const EntryHeader& header, std::string_view body, peer::v1::LogEntry
   wire->set_kind(static_cast<peer::v1::EntryKind>(header.kind));
   wire->set_cluster_time_us(header.cluster_time_us);
   wire->set_crc(header.crc);
-  wire->set_body(body.data(), body.size());
+  wire->mutable_body()->assign(body);  // set_body would copy it twice
 }
 
 std::optional<Entry> FromWire(peer::v1::LogEntry&& wire) {

@@ -1,6 +1,10 @@
 #include "server/store/tables/row_buffer.h"
 
+#include <endian.h>
+
 #include <algorithm>
+#include <array>
+#include <compare>
 #include <cstring>
 
 #include "server/queue/rows/row_kinds.h"
@@ -13,6 +17,21 @@ constexpr size_t kBlockBytes = size_t{256} << 10;
 constexpr size_t kSharedBytesMax = 8 << 10;
 // For a key and its row in either container.
 constexpr size_t kRowOverheadBytes = 48;
+
+// Keys are spread over the arena, so each comparison of two would miss the cache. Most differ in their first bytes.
+struct RowToSort {
+  explicit RowToSort(const std::pair<const std::string_view, BufferedRow>& of) : row(&of) {
+    of.first.copy(reinterpret_cast<char*>(start.data()), sizeof(start));
+    for (uint64_t& word : start) word = be64toh(word);
+  }
+  bool operator<(const RowToSort& other) const {
+    const auto order = start <=> other.start;
+    return order != 0 ? order < 0 : row->first < other.row->first;
+  }
+
+  std::array<uint64_t, 3> start = {};
+  const std::pair<const std::string_view, BufferedRow>* row;
+};
 
 }  // namespace
 
@@ -80,7 +99,7 @@ void RowBuffer::Put(std::string_view key, std::string_view value) {
     row->data = arena_.Allocate(value.size());
     row->capacity = static_cast<uint32_t>(value.size());
   }
-  std::ranges::copy(value, row->data);  // an empty value may have no address, which memcpy forbids
+  value.copy(row->data, value.size());  // std::ranges::copy would go byte by byte
   row->size = static_cast<uint32_t>(value.size());
   row->deleted = false;
 }
@@ -109,10 +128,12 @@ bool RowBuffer::Delete(std::string_view key) {
 }
 
 std::vector<std::pair<std::string_view, BufferedRow>> RowBuffer::Sorted() const {
+  std::vector<RowToSort> unsorted(looked_up_.begin(), looked_up_.end());
+  std::sort(unsorted.begin(), unsorted.end());
+  std::vector<std::pair<std::string_view, BufferedRow>> rows;
+  rows.reserve(unsorted.size() + ordered_.size() + deleted_.size());
+  for (const RowToSort& next : unsorted) rows.emplace_back(*next.row);
   const auto by_key = [](const auto& a, const auto& b) { return a.first < b.first; };
-  std::vector<std::pair<std::string_view, BufferedRow>> rows(looked_up_.begin(), looked_up_.end());
-  std::sort(rows.begin(), rows.end(), by_key);
-  rows.reserve(rows.size() + ordered_.size() + deleted_.size());
   for (const Ordered* sorted : {&ordered_, &deleted_}) {
     const auto middle = static_cast<ptrdiff_t>(rows.size());
     for (const auto& [key, row] : *sorted) rows.emplace_back(FromOrdered(key), row);

@@ -23,6 +23,8 @@ using Rows = std::span<const std::pair<std::string_view, BufferedRow>>;
 constexpr size_t kOwnFileBytes = size_t{256} << 10;
 // A file ends where the disk has more than this between two of its rows.
 constexpr uint64_t kGapBytesMax = uint64_t{64} << 20;
+// A larger row goes to its file without another copy.
+constexpr size_t kWriteBufferBytes = size_t{64} << 10;
 
 bool IsLine(std::string_view key) { return key.front() == static_cast<char>(queue::RowKind::kLine); }
 
@@ -112,6 +114,7 @@ void DropForgotten(const RowBuffer& rows, rocksdb::DB* db) {
 absl::Status Spill(const RowBuffer& rows, const std::string& directory, rocksdb::DB* db) {
   rocksdb::Options options = db->GetOptions();
   options.compression_per_level.clear();
+  options.writable_file_max_buffer_size = kWriteBufferBytes;
   const auto sorted = rows.Sorted();
   std::vector<std::string> paths;
   for (Rows rest(sorted); !rest.empty();) {
