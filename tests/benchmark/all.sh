@@ -32,6 +32,9 @@ measure $here/history.py
 measure on_cluster $here/group_rate.py --concurrency 1 --beside nothing ungrouped --handler-ms 0 10 --prefetch default
 measure $here/group_share.py
 measure $here/group_share.py --other-groups 100000 --orders slow-first steady
+measure $here/sweep/run.py --against last --rounds 3
+measure $here/sweep/run.py clients '*.work.limit-*' 'py.work.1.*' --rounds 3 --scale 4 --payload-bytes 256
+measure $here/sweep/run.py 'cli.work.8*' cli.add.lines --rounds 3 --scale 10 --payload-bytes 256
 measure $here/applications/run.py
 measure $here/outbox.py
 measure $here/typescript.py

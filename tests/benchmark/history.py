@@ -25,7 +25,7 @@ DONE = "queues/bulk/tasks?filter.states=TASK_STATE_ACKED&with_preview=true"
 def fill(cluster: DefaultCluster, tasks: int) -> None:
     for _ in range(tasks // BATCH):
         for options in (("--groups", GROUPS, "--random-ids"), ("--drain",)):
-            output_of(go_program("bulk"), "--server", cluster.address(1), "--tasks", BATCH, *options)
+            output_of(go_program("compare/bulk"), "--server", cluster.address(1), "--tasks", BATCH, *options)
 
 
 def milliseconds(cluster: DefaultCluster, paths: list[str]) -> float:

@@ -2,7 +2,6 @@
 """Compares `fila work --post` to `fila work --exec curl`, with the same options, on three nodes that it starts.
 
 Both drain a full queue into one Go endpoint, and store its answers. Only --post signs, and has its signatures checked.
-With --against, it compares --post to that of another `fila` instead.
 """
 
 import argparse
@@ -19,11 +18,11 @@ from features.post.endpoints import build_receiver, new_secret, program  # noqa:
 CURL_SHARE = 30  # curl gets this many times fewer tasks, to keep the run short
 
 
-def tasks_per_second(cluster: DefaultCluster, fila: str, tasks: int, *flags: str) -> float:
+def tasks_per_second(cluster: DefaultCluster, tasks: int, *flags: str) -> float:
     """Includes the start of the worker, which fails unless every task is acknowledged."""
     cluster.fila("enqueue", text=("x" * 256 + "\n") * tasks)
     began = time.monotonic()
-    output_of(fila, "work", "--count", tasks, *flags, env=cluster.environment)
+    output_of(FILA, "work", "--count", tasks, *flags, env=cluster.environment)
     seconds = time.monotonic() - began
     assert not cluster.task_ids("default"), "tasks are left"
     return tasks / seconds
@@ -33,7 +32,6 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--tasks", type=int, default=15_000, help="for --post, per round (default: %(default)s)")
     parser.add_argument("--rounds", type=int, default=3, help="default: %(default)s")
-    parser.add_argument("--against", metavar="FILA", help="the program to compare to, instead of curl")
     options = parser.parse_args()
     secret = new_secret()
     with (DefaultCluster(environment={"FILA_WEBHOOK_SECRET": secret}) as cluster,
@@ -44,10 +42,9 @@ def main() -> None:
             ratios = []
             for _ in range(options.rounds):
                 posts, curls = max(1, options.tasks // share), max(1, options.tasks // CURL_SHARE)
-                ours = tasks_per_second(cluster, str(FILA), posts, *flags.split(), "--post", url)
-                other = (posts, "--post", url) if options.against else (curls, "--exec", curl)
-                theirs = tasks_per_second(cluster, options.against or str(FILA), *other, *flags.split())
-                print(f"  --post: {ours:.0f} tasks/s, the other: {theirs:.0f} tasks/s", flush=True)
+                ours = tasks_per_second(cluster, posts, *flags.split(), "--post", url)
+                theirs = tasks_per_second(cluster, curls, *flags.split(), "--exec", curl)
+                print(f"  --post: {ours:.0f} tasks/s, curl: {theirs:.0f} tasks/s", flush=True)
                 ratios.append(ours / theirs)
             print(f"{flags}: {statistics.median(ratios):.2f} ({min(ratios):.2f}–{max(ratios):.2f}) times as fast")
 

@@ -2,7 +2,6 @@
 
 import asyncio
 import concurrent.futures
-import itertools
 import os
 import sys
 import time
@@ -40,30 +39,7 @@ async def add_with_coroutines(system, callers, seconds):
         return sum(counts), time.monotonic() - began
 
 
-def work(style, slots, seconds, handler_seconds, backlog):
-    def note():
-        ends.append(time.monotonic())
-        if next(count) == backlog or ends[-1] > ends[0] + seconds:
-            client.stop()
-
-    def on_thread(_):
-        if handler_seconds:
-            time.sleep(handler_seconds)
-        note()
-
-    async def on_loop(_):
-        if handler_seconds:
-            await asyncio.sleep(handler_seconds)
-        note()
-
-    client, count, ends = fila.Client(), itertools.count(1), []
-    client.run(fila.worker("tasks", concurrency=slots)(on_thread if style == "threads" else on_loop))
-    return len(ends), ends[-1] - ends[0]
-
-
-def measure(style, system, at_once, milliseconds, handler_ms, backlog):
-    if backlog:
-        return work(style, at_once, milliseconds / 1000, handler_ms / 1000, backlog)
+def measure(style, system, at_once, milliseconds, *_):
     if style == "threads":
         return add_with_threads(system, at_once, milliseconds / 1000)
     return asyncio.run(add_with_coroutines(system, at_once, milliseconds / 1000))

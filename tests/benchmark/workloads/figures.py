@@ -5,14 +5,12 @@ import dataclasses
 import functools
 import json
 import math
-import os
 import pathlib
 import re
 import shutil
 from typing import Any, ContextManager, Iterator, NamedTuple
 
-from .processes import (FLOOR, TOP, Cluster, cluster_in, go_program, new_cluster, new_distant_cluster, new_floor,
-                        output_of)
+from .processes import FLOOR, Cluster, cluster_in, go_program, new_cluster, new_distant_cluster, new_floor, output_of
 
 TASKS_OF_GROUP = 12
 STORED_PAYLOAD_BYTES = 16  # the cost of a large store is in its keys
@@ -68,7 +66,7 @@ def floor_of(setup: Setup, _round: int, round_trip_ms: int, *load: int) -> Speed
 
 
 def bulk(cluster: Cluster, tasks: int, *options: object) -> float:
-    return float(output_of(go_program("bulk"), "--server", cluster.leader, "--tasks", tasks, *options))
+    return float(output_of(go_program("compare/bulk"), "--server", cluster.leader, "--tasks", tasks, *options))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -121,21 +119,6 @@ class Round:
             if kind == "set":
                 cluster.fila("set", "open", "all", "--queue", "after")
             return Backlog(bulk(cluster, tasks, *options, *filling), bulk(cluster, tasks, "--drain"))
-
-    @functools.cache
-    def command_line(self, *options: str) -> Backlog:
-        tasks = self.setup.backlog
-        with self.cluster() as cluster:
-            return Backlog(tasks / cluster.seconds_of("enqueue", "--count", tasks, "x" * 256),
-                           tasks / cluster.seconds_of("work", "--count", tasks, "--parallel", 8, *options))
-
-    def python_worker(self) -> tuple[float, float]:
-        """Tasks per second with the defaults, and with prefetch=500."""
-        with self.cluster() as cluster:
-            text = output_of(TOP / "tests/benchmark/python_worker.py", "--rounds", 1, "--tasks",
-                             self.setup.backlog // 6, env={**os.environ, "FILA_SERVERS": cluster.leader})
-        default, fixed = re.findall(r"(\d+) tasks/s", text)
-        return float(default), float(fixed)
 
     @contextlib.contextmanager
     def filled_node(self, tasks: int, *options: str) -> Iterator[Cluster]:

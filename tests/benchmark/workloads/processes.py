@@ -30,9 +30,10 @@ def output_of(*command: object, env: Optional[dict[str, str]] = None) -> str:
 
 
 @functools.cache
-def go_program(name: str) -> pathlib.Path:
-    program = TOP / "build/compare" / name
-    output_of("go", "build", "-C", TOP / "tests/benchmark/compare", "-o", program, f"./{name}")
+def go_program(package: str) -> pathlib.Path:
+    """Builds the program in this folder of tests/benchmark."""
+    program = TOP / "build/compare" / pathlib.Path(package).name
+    output_of("go", "build", "-C", TOP / "tests/benchmark", "-o", program, f"./{package}")
     return program
 
 
@@ -101,7 +102,7 @@ def delayed(port: int, round_trip_ms: int, folder: pathlib.Path) -> Iterator[lis
     if not round_trip_ms:
         yield near
         return
-    with running([[go_program("delay"), f"{round_trip_ms}ms", *map("=".join, zip(far, near))]], folder):
+    with running([[go_program("compare/delay"), f"{round_trip_ms}ms", *map("=".join, zip(far, near))]], folder):
         yield far
 
 

@@ -10,7 +10,6 @@ NATS = ("nats-defaults", "NATS without syncs")
 AT_RANDOM = "--random-groups"
 RABBITMQ = ("rabbitmq", "RabbitMQ")
 LIGHT = ("fila-go", Load(4 * KIB, 100, "light"))
-CONNECTIONS = ("fila-grpc", Load(4 * KIB, 64, "connections"))
 
 
 class Found(NamedTuple):
@@ -103,8 +102,6 @@ ROWS = [
     alone("light-processor", "the nodes' processor time for each", LIGHT, "processor_us", " µs"),
     alone("light-wake-ups", "the nodes' wake-ups for each", LIGHT, "wake_ups", " wake-ups"),
     alone("light-entries", "log entries for each", LIGHT, "entries", " entries"),
-    alone("connections", "unary enqueues of 4 KiB from 64 connections", CONNECTIONS, "throughput_per_s", "/s"),
-    alone("connections-cost", "the nodes' processor time for each", CONNECTIONS, "processor_us", " µs"),
     Row("fresh-drain", "draining random groups, 4 KiB, a tenth of the backlog", "", None,
         lambda r: Found(r.backlog("groups", AT_RANDOM, f"--payload-bytes={4 * KIB}", times=0.1).drain)),
     Row("history", "full cycle with a history", "without", 0.7,
@@ -129,11 +126,7 @@ ROWS = [
         lambda r: Found(*r.random_ids())),
     large("large-64k", "64 KiB", 64 * KIB),
     large("large-1m", "1 MB", 1_000_000),
-    Row("python", "Python worker with its defaults", "`prefetch=500`", 0.6, lambda r: Found(*r.python_worker())),
     Row("list", "one node, tasks that a filter scans", "", None, lambda r: Found(r.tasks_filtered_per_second())),
-    Row("work", "`fila work`", "`fila enqueue`", 0.5, lambda r: Found(r.command_line().drain, r.command_line().add)),
-    Row("work-json", "`fila work --json`", "`fila work`", 0.8,
-        lambda r: Found(r.command_line("--json").drain, r.command_line().drain)),
     Row("queues", "adding to 1,000 queues", "one queue", 0.6,
         lambda r: rate(r.bench("library", 1000, "--queues", 1000), r.bench("library", 1000))),
     Row("single", "one at a time, median", "the floor", 1.3, lambda r: median(r.bench("stream", 1), r.floor(1)), " ms"),
