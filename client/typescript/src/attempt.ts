@@ -1,14 +1,15 @@
 // One call of a handler, and what its end means for the task.
 
-import type {Calls, Logger} from "./calls.js";
+import type {Logger} from "./calls.js";
 import {checkpointOf, Checkpoints, encodeCheckpoint} from "./checkpoints.js";
 import {mistakes, Reject, ResumableTask, Retry, Snooze, Task} from "./delivery.js";
 import {Content, contentField, contentIn, decode, durationOf, encode, Format, forPeople} from "./encoding.js";
-import {Leased, Nack, NEXT_REFUSED, Outcome, Report} from "./keeper_messages.js";
+import {FollowUp, Leased, Nack, NEXT_REFUSED, Outcome, Report} from "./keeper_messages.js";
 import {retryDelay} from "./policy.js";
 import {familyOf, stackOf, summaryOf} from "./reasons.js";
 import {checkedTask, messageOf, NewTask} from "./tasks.js";
 import {after, cancel, now, Timer} from "./timers.js";
+import type {Verdicts} from "./verdicts.js";
 import type {Warn} from "./warnings.js";
 
 const RESULT_BYTES = 64 << 10;
@@ -21,7 +22,8 @@ const REPORT_INTERVAL = 100;
 export interface Surroundings {
   queue: string;
   format: Format;
-  calls: Calls;
+  /** For checkpoints. A handler waits for those, so they take no detour through the keeper's thread. */
+  verdicts: Verdicts;
   logger: Logger;
   warnOnce: Warn;
   backoff?(attempt: number, error: unknown): number;
@@ -113,7 +115,7 @@ export class Attempt implements ResumableTask {
     const text = encodeCheckpoint(value);
     this.checkpoint = checkpointOf({checkpoint_text: text});
     const {signal} = this.#controller ??= new AbortController();
-    return (this.#checkpoints ??= new Checkpoints(this.#around.calls, this.queue, this.#leased, signal)).save(text);
+    return (this.#checkpoints ??= new Checkpoints(this.#around.verdicts, this.#leased, signal)).save(text);
   };
 
   readonly progress = (done: number | bigint, total: number | bigint = 0, note = ""): void => {
@@ -168,7 +170,7 @@ export class Attempt implements ResumableTask {
 
   /** The work is done, so it never asks for another attempt. */
   succeeded(value: unknown): Outcome {
-    let next: object[];
+    let next: FollowUp[];
     try {
       if (this.#next.length > NEXT_MOST) throw new RangeError(`there are ${this.#next.length}, and the limit is ${NEXT_MOST}`);
       const trace = this.traceparent ? {traceparent: this.traceparent, tracestate: this.tracestate} : {};

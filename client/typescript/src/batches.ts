@@ -1,30 +1,25 @@
 // Adds tasks in batches. Each queue has one request under way, and the tasks that come meanwhile share the next one.
 // So they keep their order, and a full queue holds up no other. Each caller has its own deadline and its own errors.
+// The small batches of several queues can share their first try (sharing.ts).
 //
 // A queue's line is sent in rounds. Tasks that are refused for now come first in the next round, but the tasks behind
 // them are sent too, because those may fit. A full group sits out the rounds for a while, so it holds up no other.
 
+import {BATCH_CHARACTERS, BatchLimit} from "./batch_limit.js";
 import {Calls, final, timeForRepeats} from "./calls.js";
-import {wordIn} from "./encoding.js";
-import {Code, errorOf, FilaError, invalid, Status, unavailable} from "./errors.js";
+import {charactersOf, wordIn} from "./encoding.js";
+import {Code, errorOf, FilaError, invalid, unavailable} from "./errors.js";
 import {FIRST_REQUEST, newId} from "./ids.js";
+import {BATCH_TASKS, requestFor, Result, Share, SHARE_CHARACTERS, Sharing} from "./sharing.js";
 import {Message, messageOf, NewTask, Receipt, State} from "./tasks.js";
 import {after, cancel, deadline, jitter, nextTurn, now} from "./timers.js";
 
-const BATCH_TASKS = 1000;
-const BATCH_CHARACTERS = 256 << 10;  // so that a call crosses a slow link in time, and a task that is too large fails alone
-const TASK_CHARACTERS = 160;  // beside its values
 const REFUSED_PAUSE = 200;
 const LATE_TIMEOUT = 1000;  // for tasks whose time has passed while the event loop was blocked
 // One task can be the reason why a whole request gets these, for example from a proxy.
 const CAUSED_BY_A_TASK: Code[] = ["INVALID_ARGUMENT", "PERMISSION_DENIED", "FAILED_PRECONDITION", "RESOURCE_EXHAUSTED"];
 
 type Outcome = Receipt | Error;
-
-interface Result {
-  receipt?: {task_id: string; duplicate: boolean; first_state?: string; warning?: {reason: string}};
-  error?: Status;
-}
 
 interface Entry {
   message: Message;
@@ -41,10 +36,20 @@ interface Waiting {
   failure?: FilaError;  // of its last try
 }
 
-export class Batches {
-  private readonly lines = new Map<string, Line>();  // by queue, while its calls are under way
+/** What the lines of a client have in common. */
+interface Common {
+  readonly calls: Calls;
+  readonly lines: Map<string, Line>;  // by queue, while its calls are under way
+  readonly sharing: Sharing;
+  readonly limit: BatchLimit;
+}
 
-  constructor(private readonly calls: Calls) {}
+export class Batches {
+  private readonly common: Common;
+
+  constructor(private readonly calls: Calls) {
+    this.common = {calls, lines: new Map(), sharing: new Sharing(calls), limit: new BatchLimit()};
+  }
 
   async add(task: NewTask): Promise<Receipt> {
     const entry = entryOf(task);
@@ -86,7 +91,7 @@ export class Batches {
   private async addInParts(queue: string, entries: Entry[]): Promise<void> {
     const aside: Promise<void>[] = [];
     while (entries.length) {
-      const part = entries.splice(0, batchSize((at) => entries[at]));
+      const part = entries.splice(0, batchSize((at) => entries[at], BATCH_CHARACTERS));
       let ended!: Promise<void>;
       const stuck = await new Promise<Entry[]>((resolve) => {
         ended = this.lineOf(queue).add(part, resolve).then(() => resolve([]));
@@ -101,8 +106,9 @@ export class Batches {
   }
 
   private lineOf(queue: string): Line {
-    let line = this.lines.get(queue);
-    if (!line) this.lines.set(queue, line = new Line(this.calls, queue, () => this.lines.delete(queue)));
+    const {lines} = this.common;
+    let line = lines.get(queue);
+    if (!line) lines.set(queue, line = new Line(this.common, queue));
     return line;
   }
 }
@@ -111,10 +117,12 @@ class Line {
   private waiting: Waiting[] = [];
   private failure?: FilaError;  // the last, for those that time out before their first try
   private wake?: () => void;
-  private readonly fullGroups = new Map<unknown, {until: number; refusal: FilaError}>();
+  private fullGroups?: Map<unknown, {until: number; refusal: FilaError}>;
+  private readonly calls: Calls;
 
-  constructor(private readonly calls: Calls, private readonly queue: string, onEmpty: () => void) {
-    void this.drain(onEmpty);
+  constructor(readonly common: Common, readonly queue: string) {
+    this.calls = common.calls;
+    void this.drain();
   }
 
   /** Resolves when each has its outcome, at the timeout at the latest. `onFullGroups` hears if only tasks of such are left. */
@@ -137,20 +145,21 @@ class Line {
     settle(each, each.failure ?? this.failure ?? (cluster.isReachable ? unavailable("the cluster does not answer in time") : cluster.whyNone()));
   }
 
-  private isWorthATry({entry, failure, caller}: Waiting): boolean {
+  isWorthATry({entry, failure, caller}: Waiting): boolean {
     return !entry.outcome && (!failure || now() < caller.since + timeForRepeats(this.calls.timeout));
   }
 
   /** Each turn lets callers whose tasks were just confirmed add their next ones first. */
-  private async drain(onEmpty: () => void): Promise<void> {
+  private async drain(): Promise<void> {
     for (await nextTurn(); this.waiting.length > 0; await nextTurn()) {
       const round = this.waiting.splice(0), newest = round[round.length - 1], wasTried = Boolean(newest.failure);
-      await this.sendRound(round);
+      await (this.share(round) ?? this.sendRound(round));
       const refused = round.filter((each) => this.isWorthATry(each));
+      if (!refused.length) continue;
       reportFullGroups(refused);
       // A new task ends the pause, unless the last new one did not fit into the queue either.
       const isFull = !wasTried && !newest.entry.outcome && !isGroupFull(newest.failure);
-      if (refused.length && (isFull || !this.waiting.length)) {
+      if (isFull || !this.waiting.length) {
         await new Promise<void>((resolve) => {
           const timer = after(jitter(REFUSED_PAUSE), resolve);
           this.wake = isFull ? undefined : () => resolve(cancel(timer));
@@ -158,13 +167,21 @@ class Line {
       }
       this.waiting = refused.concat(this.waiting);
     }
-    onEmpty();
+    this.common.lines.delete(this.queue);
+  }
+
+  /** Does nothing unless the round is one small batch of new tasks, and other queues have tasks too. */
+  private share(round: Waiting[]): Promise<void> | undefined {
+    const {lines, sharing} = this.common;
+    if (lines.size === 1 || this.failure || this.fullGroups?.size || round.some((each) => each.failure)) return undefined;
+    const batch = new Batch(this, round);
+    return batch.characters <= SHARE_CHARACTERS && batchSize((at) => round[at]?.entry, Infinity) === round.length ? sharing.send(batch) : undefined;
   }
 
   private async sendRound(round: Waiting[]): Promise<void> {
     const held = new Set<unknown>(), free = this.withoutFullGroups(round);
     for (let first = 0; first < free.length;) {
-      const part = free.slice(first, first += batchSize((at) => free[first + at]?.entry));
+      const part = free.slice(first, first += batchSize((at) => free[first + at]?.entry, this.common.limit.characters));
       await this.send(held.size ? part.filter((each) => !ordersOf(each).some((order) => held.has(order))) : part);
       for (const order of part.filter((each) => this.isWorthATry(each)).flatMap(ordersOf)) held.add(order);
     }
@@ -172,11 +189,12 @@ class Line {
 
   /** Also leaves out the tasks that must not overtake theirs. */
   private withoutFullGroups(round: Waiting[]): Waiting[] {
-    for (const [group, {until}] of this.fullGroups) if (until <= now()) this.fullGroups.delete(group);
-    if (!this.fullGroups.size) return round;
+    const {fullGroups} = this;
+    for (const [group, {until}] of fullGroups ?? []) if (until <= now()) fullGroups?.delete(group);
+    if (!fullGroups?.size) return round;
     const held = new Set<unknown>();
     return round.filter((each) => {
-      const full = this.fullGroups.get(each.entry.message.group), orders = sharedOrdersOf(each.entry);
+      const full = fullGroups.get(each.entry.message.group), orders = sharedOrdersOf(each.entry);
       if (each.entry.outcome || (!full && !orders.some((order) => held.has(order)))) return true;
       if (full) each.failure = full.refusal;
       orders.forEach((order) => held.add(order));
@@ -185,44 +203,88 @@ class Line {
   }
 
   /** Settles each task, unless its failure is temporary. */
-  private async send(given: Waiting[]): Promise<void> {
-    let batch = given.filter((each) => this.isWorthATry(each));
-    if (!batch.length) return;
-    const left = batch[batch.length - 1].caller.since + this.calls.timeout - now();
+  async send(given: Waiting[]): Promise<void> {
+    const batch = new Batch(this, given.filter((each) => this.isWorthATry(each))), {limit} = this.common, began = now();
+    if (!batch.count) return;
+    const isOnTrial = batch.count > 1 && batch.characters > BATCH_CHARACTERS;
     try {
       const {results} = await this.calls.call<{results: Result[]}>("POST", `queues/${this.queue}/tasks:batch`, undefined, {
-        timeout: left > 0 ? left : LATE_TIMEOUT,
-        onTry: () => {
-          batch = batch.filter((each) => each.isUnderWay = this.isWorthATry(each));
-          if (!batch.length) throw new Error("all its callers have given up");
-          return {tasks: batch.map((each) => each.entry.message)};
-        },
-        identified: batch.map((each) => each.entry.message),
-        onDoubt: () => batch.forEach((each) => each.maybeDone = true),
-        onFailure: (error) => batch.forEach((each) => this.noteFailure(each, error)),
+        timeout: batch.timeout, identified: batch.tasks.map((each) => each.entry.message), endsWith: () => isOnTrial,
+        onTry: () => requestFor(batch.onTry()), onDoubt: () => batch.onDoubt(), onFailure: (error) => batch.onFailure(error),
       });
+      limit.answered(batch.characters, now() - began);
       this.failure = undefined;
-      batch.forEach((each, at) => {
-        const outcome = outcomeOf(this.queue, each.entry, results[at]) as FilaError;
-        if (!isReceipt(outcome)) this.noteFailure(each, outcome);
-        if (!outcome.temporary) settle(each, outcome);
-      });
+      batch.tasks.forEach((each, at) => this.noteOutcome(each, outcomeOf(this.queue, each.entry, results[at])));
     } catch (caught) {
-      const error = caught as FilaError;
+      const error = caught as FilaError, {tasks} = batch;
+      if (isOnTrial) {
+        limit.failed();
+        return this.sendRound(tasks);
+      }
       if (error.temporary) return;
-      const isShared = batch.some((each) => each.caller !== batch[0].caller);
-      if (!isShared || !CAUSED_BY_A_TASK.includes(error.code)) return batch.forEach((each) => settle(each, error));
-      await this.send(batch.slice(0, batch.length >> 1));
-      await this.send(batch.slice(batch.length >> 1));
+      const isShared = tasks.some((each) => each.caller !== tasks[0].caller);
+      if (!isShared || !CAUSED_BY_A_TASK.includes(error.code)) return tasks.forEach((each) => settle(each, error));
+      await this.send(tasks.slice(0, tasks.length >> 1));
+      await this.send(tasks.slice(tasks.length >> 1));
     }
   }
 
-  private noteFailure(each: Waiting, error: FilaError): void {
+  noteOutcome(each: Waiting, outcome: Receipt | FilaError): void {
+    if (!isReceipt(outcome)) this.noteFailure(each, outcome);
+    if (isReceipt(outcome) || !outcome.temporary) settle(each, outcome);
+  }
+
+  noteFailure(each: Waiting, error: FilaError): void {
     each.maybeDone ||= each.isUnderWay && error.maybeDone;
     each.isUnderWay = false;
     if (error.temporary) each.failure = error;
-    if (isGroupFull(error)) this.fullGroups.set(each.entry.message.group, {until: now() + REFUSED_PAUSE / 2, refusal: error});
+    if (isGroupFull(error)) (this.fullGroups ??= new Map()).set(each.entry.message.group, {until: now() + REFUSED_PAUSE / 2, refusal: error});
     else if (error.temporary) this.failure = error;
+  }
+}
+
+/** The tasks of a line that go in one request. */
+class Batch implements Share {
+  readonly queue: string;
+  readonly count: number;
+  readonly characters: number;
+
+  constructor(private readonly line: Line, public tasks: Waiting[]) {
+    this.queue = line.queue;
+    this.count = tasks.length;
+    this.characters = tasks.reduce((sum, each) => sum + each.entry.characters, 0);
+  }
+
+  get timeout(): number {
+    const left = this.tasks[this.tasks.length - 1].caller.since + this.line.common.calls.timeout - now();
+    return left > 0 ? left : LATE_TIMEOUT;
+  }
+
+  onTry(): Message[] {
+    this.tasks = this.tasks.filter((each) => each.isUnderWay = this.line.isWorthATry(each));
+    return this.tasks.map((each) => each.entry.message);
+  }
+
+  onDoubt(): void {
+    for (const each of this.tasks) each.maybeDone = true;
+  }
+
+  onFailure(error: FilaError): void {
+    for (const each of this.tasks) this.line.noteFailure(each, error);
+  }
+
+  /** A task that is refused for good stays, because its caller expects the error of the queue's own request. */
+  onSharedResults(results: Result[]): void {
+    this.tasks = this.tasks.filter((each, at) => {
+      const outcome = outcomeOf(this.queue, each.entry, results[at]), stays = !isReceipt(outcome) && !outcome.temporary;
+      if (stays) this.line.noteFailure(each, outcome);
+      else this.line.noteOutcome(each, outcome);
+      return stays;
+    });
+  }
+
+  sendRest(): Promise<void> | undefined {
+    return this.tasks.length ? this.line.send(this.tasks) : undefined;
   }
 }
 
@@ -276,14 +338,13 @@ function unlessFailed(sent: Entry[], later: Entry[]): Entry[] {
 }
 
 /** A key comes once in a batch. Otherwise the repeat of a refused task could replace a newer one. */
-function batchSize(entryAt: (at: number) => Entry | undefined): number {
-  const keys = new Set<string>();
-  let count = 0, characters = 0;
+function batchSize(entryAt: (at: number) => Entry | undefined, limit: number): number {
+  let keys: Set<string> | undefined, count = 0, characters = 0;
   for (let entry; count < BATCH_TASKS && (entry = entryAt(count)); count++) {
     const key = entry.message.replace_key;
     characters += entry.characters;
-    if ((count > 0 && characters > BATCH_CHARACTERS) || (key && keys.has(key))) break;
-    if (key) keys.add(key);
+    if ((count > 0 && characters > limit) || (key && keys?.has(key))) break;
+    if (key) (keys ??= new Set()).add(key);
   }
   return count;
 }
@@ -293,13 +354,11 @@ function entryOf(task: NewTask, requestId?: string): Entry {
   const message = messageOf(task), hasNewId = !message.task_id;
   if (hasNewId) message.task_id = newId();
   message.request_id = hasNewId ? FIRST_REQUEST : requestId ?? newId();
-  let characters = TASK_CHARACTERS;
-  for (const value of Object.values(message)) if (value) characters += (typeof value === "string" ? value : JSON.stringify(value)).length;
-  return {message, hasNewId, characters, outcome: undefined};
+  return {message, hasNewId, characters: charactersOf(message), outcome: undefined};
 }
 
 /** Nobody else knows a new id, so its "duplicate" only means that this call has repeated its request. */
-function outcomeOf(queue: string, {hasNewId}: Entry, {receipt, error}: Result = {}): Outcome {
+function outcomeOf(queue: string, {hasNewId}: Entry, {receipt, error}: Result = {}): Receipt | FilaError {
   if (!receipt) return errorOf(error ?? {code: 2, message: "the node's answer has no receipt"});
   const outcome: Receipt = {queue, id: receipt.task_id, duplicate: false};
   if (receipt.duplicate && !hasNewId) Object.assign(outcome, {duplicate: true, firstState: wordIn(receipt.first_state ?? "") as State});

@@ -14,6 +14,7 @@ const LAST_TRY = 250;
 const WAIT_MOST = 60_000;  // a node refuses a longer wait
 const SLOWEST_BYTES_PER_MILLISECOND = 8;
 const BODY_MOST = 12 << 20;  // of the HTTP port, which would close the connection instead of answering
+const WAIT_IN_QUERY = /([?&]wait=)([\d.]+s)/;
 const WARN_AFTER = 1000, WARNINGS_APART = 10_000;
 
 /** Such as `console`, or a logger of pino or winston. */
@@ -37,6 +38,8 @@ export interface CallOptions {
   onTry?: () => object;
   /** Called after each try that has failed. */
   onFailure?: (error: FilaError) => void;
+  /** Whether this failure ends the call, although it is temporary. */
+  endsWith?: (error: FilaError) => boolean;
   /** The parts of the request to which the library has given a request_id. */
   identified?: readonly {request_id?: unknown}[];
 }
@@ -44,6 +47,8 @@ export interface CallOptions {
 export class Calls {
   /** When a node last answered a poll. */
   polledAt = -Infinity;
+  /** The calls of waitFor that a node may hold. */
+  waits = 0;
   private warnedAt = -Infinity;
   private readonly warnedOf = new Set<string>();
   // Apart, so that polling holds up no other call. Long waits would hold their turns, so they take none; their callers limit them.
@@ -64,7 +69,7 @@ export class Calls {
   /** `path` follows /v1/. Throws a FilaError. */
   call<Response>(method: string, path: string, request?: object, options: CallOptions = {}): Promise<Response> {
     const kind = options.isPoll ? "poll" : method === "GET" || isWait(path) ? "look" : "change";
-    const answer = this.repeat<Response>(this.turns[waitOf(request) ? "wait" : kind], method, path, request, options);
+    const answer = this.repeat<Response>(this.turns[waitOf(path, request) ? "wait" : kind], method, path, request, options);
     return kind === "change" ? this.track(answer) : answer;
   }
 
@@ -82,7 +87,7 @@ export class Calls {
   }
 
   private async repeat<Response>(turns: Turns, method: string, path: string, request: object | undefined, options: CallOptions): Promise<Response> {
-    const {signal, timeout = this.timeout} = options, wait = waitOf(request);
+    const {signal, timeout = this.timeout} = options, wait = waitOf(path, request);
     let began = now(), body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
     const until = () => began + wait + timeout, unwatch = this.cluster.watch();
     const onDoubt = () => {
@@ -90,7 +95,7 @@ export class Calls {
       options.onDoubt?.();
     };
     try {
-      for (let pause = PAUSE_FIRST; ; pause = Math.min(pause * 1.5, PAUSE_MOST)) {
+      for (const nextPause = pauses(); ;) {
         let slowAt = Infinity;
         try {
           return await this.inTurn(turns, until(), options, async (queuedFor) => {
@@ -117,12 +122,15 @@ export class Calls {
             continue;
           }
           if (now() >= slowAt) patience *= 2;
-          const delay = Math.max(jitter(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
-          if (!error.temporary || now() + delay > began + wait + timeForRepeats(timeout)) throw final(error, maybeDone, now() - began);
+          const delay = pauseAfter(error, nextPause()), isLast = now() + delay > began + wait + timeForRepeats(timeout);
+          if (!error.temporary || options.endsWith?.(error) || isLast) throw final(error, maybeDone, now() - began);
           if (now() > began + wait + WARN_AFTER) this.warn(error);
           await sleep(delay, signal);
+          if (!wait) continue;
           // Only the rest. Even a node with too many waits answers a call that has none left.
-          if (wait) body = JSON.stringify({...request, wait: durationOf("wait", Math.max(0, began + wait - now()))});
+          const rest = durationOf("wait", Math.max(0, began + wait - now()));
+          if (WAIT_IN_QUERY.test(path)) path = path.replace(WAIT_IN_QUERY, (_, name) => name + rest);
+          else body = JSON.stringify({...request, wait: rest});
         }
       }
     } finally {
@@ -185,6 +193,14 @@ export class Calls {
   }
 }
 
+/** Returns the function that gives the next pause between tries. */
+export function pauses(): () => number {
+  let count = 0;
+  return () => Math.min(PAUSE_FIRST * 1.5 ** count++, PAUSE_MOST);
+}
+
+export const pauseAfter = (error: FilaError, pause: number): number => Math.max(jitter(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
+
 /** During an upgrade, a node of 0.6.0 refuses the field over HTTP, though it ignores it over gRPC. Returns whether to try again. */
 function dropRequestIds(error: FilaError, {identified = []}: CallOptions): boolean {
   if (!error.message.includes('"request_id" is no field') || !identified.some((part) => part.request_id)) return false;
@@ -193,17 +209,17 @@ function dropRequestIds(error: FilaError, {identified = []}: CallOptions): boole
 }
 
 /** How long the node may take on purpose. It accepts a duration in both of these forms. */
-function waitOf(request?: {wait?: string | {seconds?: number; nanos?: number}}): number {
-  const asked = request?.wait;
+function waitOf(path: string, request?: {wait?: string | {seconds?: number; nanos?: number}}): number {
+  const asked = WAIT_IN_QUERY.exec(path)?.[2] ?? request?.wait;
   const wait = typeof asked === "string" ? millisecondsIn(asked) : (asked?.seconds ?? 0) * 1000 + (asked?.nanos ?? 0) / 1e6;
   return wait > 0 && wait <= WAIT_MOST ? wait : 0;
 }
 
 /** By its path, because that is all that Client.call gets from the user. */
-const isWait = (path: string) => path.includes(":wait");
+const isWait = (path: string) => path.includes(":wait") || (path.startsWith("sets/") && WAIT_IN_QUERY.test(path));
 
 /** The list that a node's answer has, unlike the JSON of some other service behind the same proxy. */
-const listIn = (path: string) => /tasks:dequeue/.test(path) ? "tasks" : /tasks:(batch|ack|nack|extend)$/.test(path) ? "results" : undefined;
+const listIn = (path: string) => /tasks:dequeue/.test(path) ? "tasks" : /tasks:(batch|ack|nack|extend|settle)$/.test(path) ? "results" : undefined;
 
 /** A later try would be cut off, which turns a clear refusal into an unknown outcome. */
 export const timeForRepeats = (timeout: number): number => timeout - Math.min(timeout / 5, LAST_TRY);

@@ -1,13 +1,12 @@
 // Saves what a handler passes to saveCheckpoint().
 
-import type {Calls} from "./calls.js";
 import {contentIn, decode, encode, exact, toUtf8} from "./encoding.js";
 import {FilaError} from "./errors.js";
 import type {Leased} from "./keeper_messages.js";
 import {isPlain, tagOf} from "./options.js";
+import type {Verdicts} from "./verdicts.js";
 
 const CHECKPOINT_BYTES = 4 << 10;
-const CALL_TIMEOUT = 5000;
 const STAND_INS: Record<string, string> = {Date: "its toISOString()", Set: "an array", Map: "an array of its entries"};
 
 /** Another client may have saved something that is not JSON. That stays as it is. */
@@ -62,7 +61,7 @@ export class Checkpoints {
   private sent = 0;
 
   /** `over` aborts with the attempt. */
-  constructor(private readonly calls: Calls, private readonly queue: string, private readonly leased: Leased, private readonly over: AbortSignal) {}
+  constructor(private readonly verdicts: Verdicts, private readonly leased: Leased, private readonly over: AbortSignal) {}
 
   save(text: string): Promise<void> {
     this.newest = text;
@@ -73,12 +72,11 @@ export class Checkpoints {
 
   private async send(text: string): Promise<void> {
     const {task_id, lease_token, lease_duration} = this.leased;
-    const request = {leases: [{task_id, lease_token, checkpoint_text: text, checkpoint_number: ++this.sent}], lease_duration};
+    const leases = [{task_id, lease_token, checkpoint_text: text, checkpoint_number: ++this.sent}];
     this.saved = undefined;
     for (;;) {
       try {
-        const {results: [{status}]} = await this.calls.call<{results: {status: string}[]}>(
-          "POST", `queues/${this.queue}/tasks:extend`, request, {timeout: CALL_TIMEOUT});
+        const [{status}] = await this.verdicts.send({verb: "extend", leases, options: {lease_duration}});
         if (status !== "ACK_STATUS_OK") throw new FilaError("the checkpoint was not saved, because the lease has ended", "FAILED_PRECONDITION", {reason: "LEASE_LOST"});
         this.saved = text;
         return;

@@ -12,9 +12,10 @@ import {FilaError} from "./errors.js";
 import {newId} from "./ids.js";
 import {Batch, claim, isClaimed, KeeperSettings, Leased, Outcome, Report, sharedCells, sharedNow, Take, ToKeeper, ToWorker} from "./keeper_messages.js";
 import {patienceOf, waitMost} from "./policy.js";
-import {CALL_LEASES, Lease, referenceTo, Settler} from "./settler.js";
+import {Lease, referenceTo, Settler} from "./settler.js";
 import {now, sleep} from "./timers.js";
 import {LIBRARY, Transport} from "./transport.js";
+import {CALL_LEASES} from "./verdicts.js";
 
 const WAIT = 10_000;  // at an empty queue
 const HOST_BYTES = 117;  // with the pid, a worker's id has at most 128

@@ -77,9 +77,14 @@ export interface Nack {
   stack_trace?: string;
 }
 
+export interface FollowUp {
+  queue: string;
+  task: object;
+}
+
 /** How an attempt has ended. With `drop`, the cluster has ended it. A `done` can still follow that. Only a quick task has a `quickGroup`. */
 export type Outcome = {token: string; progress?: Report} & (
-  {kind: "done"; id: string; result: Record<string, string>; next: object[]; quickGroup?: string} |
+  {kind: "done"; id: string; result: Record<string, string>; next: FollowUp[]; quickGroup?: string} |
   {kind: "failed"; nack: Nack; unbegun: string[]} |
   {kind: "unbegun" | "drop"});
 

@@ -13,6 +13,7 @@ import {Answer, Exchange, headersOf, Request, Transport} from "./transport.js";
 
 const IDLE_SOCKETS_MOST = 48;
 const PROBE_CONNECT_MOST = 3000;  // until then, even a background probe keeps the process from ending
+const LONG_BODY = 16 << 10;  // as a string, it would be copied behind the headers first
 const REFUSED_CERTIFICATE = /alert certificate (revoked|expired|required)/;
 
 interface Agents {
@@ -57,7 +58,7 @@ export class NodeTransport implements Transport {
             resolve({status: response.statusCode ?? 0, text: Buffer.concat(parts).toString(), leader});
           });
         });
-        sent.end(request.body);
+        sent.end(request.body && request.body.length > LONG_BODY ? Buffer.from(request.body) : request.body);
       };
       start();
     });

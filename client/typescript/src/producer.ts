@@ -34,8 +34,6 @@ export class Producer {
   readonly calls: Calls;
   /** @internal */
   readonly hooks: readonly Hook[];
-  /** @internal The calls of Queue.wait that are open. */
-  waits = 0;
   private readonly batches: Batches;
 
   /** @internal */

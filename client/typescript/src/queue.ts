@@ -1,20 +1,16 @@
 // One queue, with the types of its payloads and results.
 
 import type {Calls} from "./calls.js";
-import {dateIn, durationOf, encode, exact, Format, nameOf, wordIn} from "./encoding.js";
+import {dateIn, encode, exact, Format, nameOf, wordIn} from "./encoding.js";
 import {hasReason, NotDone, TaskFailed} from "./errors.js";
 import {checked, limitArguments, oneOf} from "./options.js";
 import {lost, ResultFields, resultIn} from "./results.js";
 import {QueueSettings, settingsIn, updateOf} from "./settings.js";
 import {copyOf, Label, labelOf, listOf, NewTask, Receipt, State, TaskOptions} from "./tasks.js";
-import {jitter, now, sleep} from "./timers.js";
 import {waitFor, WaitOptions} from "./waits.js";
 
 const prepared = new WeakSet<object>();  // by Queue.task(); as a payload, such a task would lose its options
 
-const WAIT_MOST = 10_000;  // for one call
-const WAITS_MOST = 64;  // each takes one of a node's HTTP connections, so further ones poll
-const POLL_FIRST = 20, POLL_MOST = 4000;
 const CALL_IDS = 1000;
 
 export interface QueueOptions {
@@ -80,8 +76,6 @@ type StatsMessage = Record<"ready" | "leased" | "delayed" | "dead", string> & {r
 interface Owner {
   /** @internal */
   readonly calls: Calls;
-  /** @internal */
-  waits: number;
   enqueue(task: NewTask): Promise<Receipt>;
   enqueueMany(tasks: Iterable<NewTask>): Promise<Receipt[]>;
 }
@@ -121,26 +115,22 @@ export class Queue<Data = unknown, Result = unknown> {
 
   /** Waits until the task has ended, and returns its handler's result. Throws TaskFailed, ResultLost or NotDone. */
   async wait(task: Label | Receipt, options?: WaitOptions): Promise<Result> {
-    const id = this.idOf(task), client = this.client;
-    return waitFor(client.calls, `task ${id}`, options, async (until, signal) => {
-      for (let pause = POLL_FIRST; ; pause = Math.min(2 * pause, POLL_MOST)) {
-        const places = Number(client.waits < WAITS_MOST), wait = places * Math.max(0, Math.min(until - now(), WAIT_MOST));
-        client.waits += places;
-        const answer = await client.calls.call<Ending & {end: string}>("POST", `${this.path}/tasks:wait?payloads=text`,
-          {task_id: id, wait: durationOf("timeout", wait)}, {signal, isPoll: !wait}).finally(() => client.waits -= places);
-        const end = wordIn(answer.end), why = answer.reason && `: ${answer.reason}`;
-        if (end === "done") {
-          const {result, problem} = resultIn<Result>(answer, this.format, `client.queue("${this.name}"`);
-          if (problem) throw lost(id, problem);
-          return result as Result;
-        }
-        if (end === "dead") throw new TaskFailed(`task ${id} failed for good${why}`, end);
-        if (answer.replaced_by) throw new TaskFailed(`task ${id} was replaced by task ${answer.replaced_by}`, "cancelled", answer.replaced_by);
-        if (end === "cancelled") throw new TaskFailed(`task ${id} was cancelled${why}`, end);
-        if (now() >= until) throw new NotDone(`task ${id} has not ended within ${options?.timeout} ms`);
-        if (!places) await sleep(Math.min(jitter(pause), until - now()), signal);
-      }
+    const id = this.idOf(task), {calls} = this.client;
+    const answer = await waitFor<Ending & {end: string}>(calls, options, {
+      about: `task ${id}`,
+      ask: (wait, given) => calls.call("POST", `${this.path}/tasks:wait?payloads=text`, {task_id: id, wait}, given),
+      hasEnded: ({end}) => ["done", "dead", "cancelled"].includes(wordIn(end)),
     });
+    const end = wordIn(answer.end), why = answer.reason && `: ${answer.reason}`;
+    if (end === "done") {
+      const {result, problem} = resultIn<Result>(answer, this.format, `client.queue("${this.name}"`);
+      if (problem) throw lost(id, problem);
+      return result as Result;
+    }
+    if (end === "dead") throw new TaskFailed(`task ${id} failed for good${why}`, end);
+    if (answer.replaced_by) throw new TaskFailed(`task ${id} was replaced by task ${answer.replaced_by}`, "cancelled", answer.replaced_by);
+    if (end === "cancelled") throw new TaskFailed(`task ${id} was cancelled${why}`, end);
+    throw new NotDone(`task ${id} has not ended within ${options?.timeout} ms`);
   }
 
   /** Does not wait. Undefined once the queue has forgotten the task. It needs the permission `status`. */

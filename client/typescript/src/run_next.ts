@@ -12,6 +12,7 @@ import {Leased, Outcome, sharedCells} from "./keeper_messages.js";
 import type {Producer} from "./producer.js";
 import {Settler} from "./settler.js";
 import {after, cancel} from "./timers.js";
+import {Verdicts} from "./verdicts.js";
 import {runHandler} from "./worker.js";
 
 const LEASE = 12 * 3600 * 1000;  // nothing extends it, and a handler may stand in a debugger
@@ -23,7 +24,8 @@ export async function runNext(calls: Calls, queue: Queue, handler: ResumableHand
     {lease_duration: durationOf("lease", LEASE), worker_id: "test", request_id: newId()});
   if (!leased) return false;
   const {hooks, calls: {logger, warnOnce}} = queue["client"] as Producer;
-  const attempt = new Attempt(leased, {queue: queue.name, format: queue.format, calls, logger, warnOnce, report: () => undefined});
+  const verdicts = new Verdicts(calls, queue.name);
+  const attempt = new Attempt(leased, {queue: queue.name, format: queue.format, verdicts, logger, warnOnce, report: () => undefined});
   const limit = millisecondsIn(leased.time_limit), errors: unknown[] = [];
   const expire = () => attempt.abort(new Error(`task ${attempt.id} has exceeded its time limit of ${limit / 1000} s`));
   const timer = limit ? after(limit, expire) : undefined;

@@ -7,10 +7,7 @@ import {aroundEnqueue, Hook} from "./hooks.js";
 import {checked, FLAG, limitArguments, oneOf, TIME} from "./options.js";
 import {lost, ResultFields, resultIn} from "./results.js";
 import {checkedTask, messageOf, NewTask} from "./tasks.js";
-import {now, sleep} from "./timers.js";
 import {waitFor, WaitOptions} from "./waits.js";
-
-const POLL_FIRST = 20, POLL_MOST = 1000;
 
 export interface TaskSet {
   name: string;
@@ -103,16 +100,15 @@ export class Sets {
 
   /** Waits until it has finished, even if members have failed. If it requires success, it throws SetFailed instead. */
   async wait(set: AnySet, options?: WaitOptions): Promise<TaskSet> {
-    const path = pathOf(set), what = `set ${typeof set === "string" ? set : set.name}`;
-    return waitFor(this.calls, what, options, async (until, signal) => {
-      for (let pause = POLL_FIRST; ; pause = Math.min(pause * 1.5, POLL_MOST)) {
-        const found = await this.ask("GET", path, undefined, {signal, isPoll: true});
-        if (found.state === "finished") return found;
-        if (found.state === "failed") throw new SetFailed(`${what} requires success, but ${found.failed} of its members failed`);
-        if (now() >= until) throw new NotDone(`${what} has not finished within ${options?.timeout} ms: it is ${found.state}, with ${found.pending} pending`);
-        await sleep(Math.min(pause, until - now()), signal);
-      }
+    const path = pathOf(set), about = `set ${typeof set === "string" ? set : set.name}`;
+    const found = await waitFor<TaskSet>(this.calls, options, {
+      about,
+      ask: (wait, given) => this.ask("GET", `${path}?wait=${wait}`, undefined, given),
+      hasEnded: ({state}) => state === "finished" || state === "failed",
     });
+    if (found.state === "finished") return found;
+    if (found.state === "failed") throw new SetFailed(`${about} requires success, but ${found.failed} of its members failed`);
+    throw new NotDone(`${about} has not finished within ${options?.timeout} ms: it is ${found.state}, with ${found.pending} pending`);
   }
 
   /** Its members with their results, for `for await`, which reads them page by page. */

@@ -8,14 +8,10 @@ import {FilaError} from "./errors.js";
 import {Nack, NEXT_REFUSED, Outcome, Report, Ticket} from "./keeper_messages.js";
 import {afterRefusal, TIDY_UP} from "./policy.js";
 import {after, cancel} from "./timers.js";
+import {CALL_LEASES, CALLS_MOST, Result, Verdict, Verdicts} from "./verdicts.js";
 
-export const CALL_LEASES = 1000;
-const ACK_CALLS = 2;  // at the same time; more would only be smaller
-const ACK_CHARACTERS = 512 << 10;
 const ACK_WAIT = 100;  // the longest that a dequeue waits for the acks of quick tasks
-const OTHER_CALLS = 16;  // each takes a connection
 const UNSETTLED_MOST = 5000;
-const CALL_TIMEOUT = 5000;
 const REFUSED_DELAY = 10_000;
 
 export interface Lease extends Ticket {
@@ -28,11 +24,6 @@ export interface Lease extends Ticket {
   progress?: Report;
 }
 
-interface Result {
-  status: string;
-  dead?: boolean;
-}
-
 type Done = Extract<Outcome, {kind: "done"}>;
 
 /** Enough to settle a task, also after the keeper has given up its lease. */
@@ -43,10 +34,8 @@ export function referenceTo(lease: Settled, progress?: Report): object {
 }
 
 export class Settler {
-  private readonly acks: {lease: Settled; result: Record<string, string>}[] = [];
-  private readonly others: (() => Promise<void>)[] = [];
-  private ackCalls = 0;
-  private otherCalls = 0;
+  private readonly verdicts: Verdicts;
+  private open = 0;  // outcomes that are being sent
   private returns = 0;  // of groups or unbegun tasks, which later tasks must not overtake
   private waiters: (() => void)[] = [];
   private readonly unconfirmed = new Map<Settled, "done" | "failed">();  // verdicts that are not answered yet
@@ -56,7 +45,8 @@ export class Settler {
   constructor(private readonly calls: Calls, private readonly queue: string, private readonly leases: Map<string, Lease>,
               private readonly stopping: AbortSignal) {
     stopping.addEventListener("abort", () => this.changed());
-    setMaxListeners(2 * (ACK_CALLS + OTHER_CALLS), this.givenUp.signal);
+    setMaxListeners(2 * CALLS_MOST, this.givenUp.signal);
+    this.verdicts = new Verdicts(calls, queue, this.givenUp.signal);
   }
 
   add(outcomes: Outcome[]): void {
@@ -69,14 +59,13 @@ export class Settler {
       else if (outcome.kind === "unbegun") unbegun.push(lease);
       else this.leases.delete(lease.token);
     }
-    if (unbegun.length) this.addReturn(() => this.giveBack(unbegun));
-    while (this.ackCalls < ACK_CALLS && this.acks.length) void this.sendAcks();
-    while (this.otherCalls < OTHER_CALLS && this.others.length) void this.sendOthers();
+    if (unbegun.length) this.trackReturn(this.giveBack(unbegun));
+    this.verdicts.flush();
   }
 
   /** Until the worker may take more tasks. */
   async room(): Promise<void> {
-    while (!this.stopping.aborted && (this.returns || this.acks.length + this.others.length >= UNSETTLED_MOST)) await this.change();
+    while (!this.stopping.aborted && (this.returns || this.open >= UNSETTLED_MOST)) await this.change();
   }
 
   /** An ack is on its way although its lease may be over. It counts only if no dequeue overtakes it. */
@@ -111,9 +100,9 @@ export class Settler {
       this.givenUp.abort();
     };
     const timer = after(patience, giveUp);
-    while (this.unconfirmed.size && (this.ackCalls || this.otherCalls)) await this.change();
+    while (this.unconfirmed.size && this.open) await this.change();
     const tidyUp = after(TIDY_UP, giveUp);
-    while (this.ackCalls || this.otherCalls) await this.change();
+    while (this.open) await this.change();
     cancel(timer);
     cancel(tidyUp);
     return [...this.unconfirmed.values()].filter((kind) => kind === "done").length;
@@ -125,9 +114,9 @@ export class Settler {
 
   private addSuccess(lease: Settled, outcome: Done): void {
     this.unconfirmed.set(lease, "done");
-    if (outcome.next.length) return void this.others.push(() => this.complete(lease, outcome));
-    this.acks.push({lease, result: outcome.result});
+    if (outcome.next.length) return this.track(this.complete(lease, outcome));
     if (outcome.quickGroup !== undefined) this.quickAcks.set(lease, outcome.quickGroup);
+    this.track(this.update([lease], {verb: "ack", leases: [{...referenceTo(lease), ...outcome.result}]}));
   }
 
   /** The group's other tasks go back after its snooze, or this worker would get them again. */
@@ -138,13 +127,21 @@ export class Settler {
       if (lease) await this.nack(lease, nack, progress);
       await this.giveBack(waiting);
     };
-    if (nack.whole_group) this.addReturn(send);
-    else this.others.push(send);
+    if (nack.whole_group) this.trackReturn(send());
+    else this.track(send());
   }
 
-  private addReturn(send: () => Promise<void>): void {
+  private trackReturn(sending: Promise<void>): void {
     this.returns++;
-    this.others.push(() => send().finally(() => this.returns--));
+    this.track(sending.finally(() => this.returns--));
+  }
+
+  private track(sending: Promise<unknown>): void {
+    this.open++;
+    void sending.then(() => {
+      this.open--;
+      this.changed();
+    });
   }
 
   private change(): Promise<void> {
@@ -155,44 +152,24 @@ export class Settler {
     for (const wake of this.waiters.splice(0)) wake();
   }
 
-  private async sendAcks(): Promise<void> {
-    this.ackCalls++;
-    while (this.acks.length) {
-      let count = 0;
-      for (let size = 0; count < Math.min(this.acks.length, CALL_LEASES) && size < ACK_CHARACTERS; count++) {
-        size += Object.values(this.acks[count].result)[0].length;
-      }
-      const batch = this.acks.splice(0, count);
-      await this.update("ack", batch.map((each) => each.lease), {leases: batch.map((each) => ({...referenceTo(each.lease), ...each.result}))});
-      this.changed();
-    }
-    this.ackCalls--;
-  }
-
-  private async sendOthers(): Promise<void> {
-    this.otherCalls++;
-    for (let send; (send = this.others.shift()); this.changed()) await send();
-    this.otherCalls--;
-  }
-
   private async giveBack(leases: Settled[]): Promise<void> {
     for (let first = 0; first < leases.length; first += CALL_LEASES) {
       const part = leases.slice(first, first + CALL_LEASES);
-      await this.update("nack", part, {leases: part.map((lease) => referenceTo(lease)), not_begun: true});
+      await this.update(part, {verb: "nack", leases: part.map((lease) => referenceTo(lease)), options: {not_begun: true}});
     }
   }
 
   private async nack(lease: Settled, nack: Nack, progress?: Report): Promise<void> {
-    const [result] = await this.update("nack", [lease], {...nack, leases: [referenceTo(lease, progress)]});
+    const [result] = await this.update([lease], {verb: "nack", leases: [referenceTo(lease, progress)], options: nack});
     if (result?.dead) this.calls.logger.error(`fila: task ${lease.id} failed for good, and is now a dead letter`);
   }
 
   /** While the next tasks are refused, for example because their queue is full, this one waits with its lease. */
   private async complete(lease: Settled, {result, next, progress}: Done): Promise<void> {
-    const request = {lease: {...referenceTo(lease), ...result}, follow_ups: next};
+    const verdict: Verdict = {verb: "complete", leases: [{...referenceTo(lease), ...result}], options: {follow_ups: next}};
     for (;;) {
       try {
-        return this.ended([lease], [await this.call<Result>("complete", request)]);
+        return this.ended([lease], await this.verdicts.send(verdict));
       } catch (caught) {
         if (this.givenUp.signal.aborted) return;
         const error = caught as FilaError, reason = forPeople(NEXT_REFUSED + error.message, 1000);
@@ -207,17 +184,18 @@ export class Settler {
   }
 
   /** Returns no results if it has failed for good. */
-  private async update(verb: string, leases: Settled[], request: Partial<Nack> & {leases: object[]; not_begun?: boolean}): Promise<Result[]> {
+  private async update(leases: Settled[], verdict: Verdict): Promise<Result[]> {
     let results: Result[] = [];
     for (;;) {
       try {
-        ({results} = await this.call<{results: Result[]}>(verb, request));
+        results = await this.verdicts.send(verdict);
         break;
       } catch (error) {
         if (this.givenUp.signal.aborted) return [];
         const {message, temporary} = error as FilaError;
         if (temporary) continue;
-        this.calls.logger.error(`fila: ${leases.length} tasks of queue ${this.queue} stay leased: ${message}`);
+        const which = leases.length === 1 ? `task ${leases[0].id} of queue ${this.queue} stays` : `${leases.length} tasks of queue ${this.queue} stay`;
+        this.calls.logger.error(`fila: ${which} leased: ${message}`);
         break;
       }
     }
@@ -233,9 +211,5 @@ export class Settler {
       if (!results[at] || ["ACK_STATUS_OK", "ACK_STATUS_ALREADY_DONE"].includes(results[at].status)) return;
       this.calls.logger.warn(`fila: the lease of task ${lease.id} had ended; unless it was cancelled, another worker may get it`);
     });
-  }
-
-  private call<Response>(verb: string, request: object): Promise<Response> {
-    return this.calls.call("POST", `queues/${this.queue}/tasks:${verb}`, request, {timeout: CALL_TIMEOUT, signal: this.givenUp.signal});
   }
 }

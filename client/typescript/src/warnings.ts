@@ -9,6 +9,7 @@ export interface Answer extends Warned {
   receipt?: Warned;
   receipts?: Warned[];
   results?: Answer[];
+  complete?: Answer;
   set?: {name: string};
 }
 
@@ -18,7 +19,7 @@ export function reportWarnings(request: {name?: string} | undefined, answer: Ans
   const report = (kind: string, name: string | undefined, {warning}: Warned) =>
     warning && warn(warning.reason, `fila: ${kind} ${name}: ${warning.message} (${warning.reason}, logged only once)`);
   report(answer.set ? "set" : "schedule", answer.set?.name ?? request?.name, answer);
-  for (const receipt of answer.receipts ?? (answer.results ?? [answer]).map((each) => each.receipt)) {
+  for (const receipt of answer.receipts ?? (answer.results ?? [answer]).flatMap((each) => each.complete?.receipts ?? each.receipt)) {
     if (receipt) report("task", receipt.task_id, receipt);
   }
 }

@@ -18,6 +18,7 @@ import {stopPatience, Wanted} from "./policy.js";
 import {Reserve, Waiting} from "./reserve.js";
 import {SlowGroup} from "./slow_group.js";
 import {after, cancel, clock, now, Timer} from "./timers.js";
+import {Verdicts} from "./verdicts.js";
 
 const SLICE = 5;  // after beginning handlers for so long, it lets timers, signals and messages in
 const BLOCKING = 100;  // a handler that takes so long to its first await blocks the event loop
@@ -113,7 +114,7 @@ export class Worker {
     this.slowGroup = new SlowGroup(concurrency);
     const {logger, warnOnce, timeout} = client.calls;
     this.surroundings = {
-      queue: name, format, calls: client.calls, logger, warnOnce, backoff,
+      queue: name, format, verdicts: new Verdicts(client.calls, name), logger, warnOnce, backoff,
       report: (token, progress) => this.send({kind: "progress", token, progress}),
     };
     this.done = new Promise((resolve, reject) => this.end = () => {

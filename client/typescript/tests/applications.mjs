@@ -389,6 +389,7 @@ async function proxy(answer) {
   await once(server, "listening");
   return server.address().port;
 }
+export {proxy};
 
 export async function aWorkerOutlastsAProxyWithoutARoute() {
   const wrong = {dequeue: [[404, "no route"], [302, ""], [200, "{}"]], ack: [[405, ""], [200, "<p>Back soon"]]};

@@ -23,7 +23,7 @@ from harness.nginx import nginx_with
 HERE = pathlib.Path(__file__).resolve().parent
 WORK = tempfile.TemporaryDirectory(prefix="fila-typescript-")
 FOLDER = pathlib.Path(WORK.name)
-CHECKS = "checks.mjs", "applications.mjs"
+CHECKS = "checks.mjs", "applications.mjs", "sharing.mjs"
 NODE = Cluster((1,))
 
 

@@ -1,4 +1,4 @@
-// usage: run.mjs CHECK       runs one export of checks.mjs or applications.mjs
+// usage: run.mjs CHECK       runs one export of checks.mjs, applications.mjs or sharing.mjs
 //        run.mjs load        adds tasks and works on them until stdin ends; prints the number of each that is done
 /* eslint-env node */
 
@@ -9,6 +9,7 @@ import {Client as FetchClient} from "fila/fetch";
 
 import * as applications from "./applications.mjs";
 import * as checks from "./checks.mjs";
+import * as sharing from "./sharing.mjs";
 
 async function load() {
   const client = new Client(), token = process.env.TEST_TOKEN;
@@ -28,4 +29,4 @@ async function load() {
 
 let hasEnded = false;
 process.on("exit", () => assert.ok(hasEnded, "the process has ended before its check"));
-({...applications, ...checks, load})[process.argv[2]]().then(() => hasEnded = true);
+({...applications, ...checks, ...sharing, load})[process.argv[2]]().then(() => hasEnded = true);

@@ -1,13 +1,15 @@
-import type { Calls, Logger } from "./calls.js";
+import type { Logger } from "./calls.js";
 import { ResumableTask, Task } from "./delivery.js";
 import { Content, Format } from "./encoding.js";
 import { Leased, Nack, Outcome, Report } from "./keeper_messages.js";
 import { NewTask } from "./tasks.js";
+import type { Verdicts } from "./verdicts.js";
 import type { Warn } from "./warnings.js";
 export interface Surroundings {
     queue: string;
     format: Format;
-    calls: Calls;
+    /** For checkpoints. A handler waits for those, so they take no detour through the keeper's thread. */
+    verdicts: Verdicts;
     logger: Logger;
     warnOnce: Warn;
     backoff?(attempt: number, error: unknown): number;

@@ -28,7 +28,7 @@ class Attempt {
             const text = (0, checkpoints_js_1.encodeCheckpoint)(value);
             this.checkpoint = (0, checkpoints_js_1.checkpointOf)({ checkpoint_text: text });
             const { signal } = this.#controller ??= new AbortController();
-            return (this.#checkpoints ??= new checkpoints_js_1.Checkpoints(this.#around.calls, this.queue, this.#leased, signal)).save(text);
+            return (this.#checkpoints ??= new checkpoints_js_1.Checkpoints(this.#around.verdicts, this.#leased, signal)).save(text);
         };
         this.progress = (done, total = 0, note = "") => {
             try {

@@ -3,7 +3,7 @@ import { NewTask, Receipt } from "./tasks.js";
 declare type Outcome = Receipt | Error;
 export declare class Batches {
     private readonly calls;
-    private readonly lines;
+    private readonly common;
     constructor(calls: Calls);
     add(task: NewTask): Promise<Receipt>;
     addMany(tasks: readonly NewTask[]): Promise<Outcome[]>;

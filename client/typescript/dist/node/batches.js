@@ -1,20 +1,20 @@
 "use strict";
 // Adds tasks in batches. Each queue has one request under way, and the tasks that come meanwhile share the next one.
 // So they keep their order, and a full queue holds up no other. Each caller has its own deadline and its own errors.
+// The small batches of several queues can share their first try (sharing.ts).
 //
 // A queue's line is sent in rounds. Tasks that are refused for now come first in the next round, but the tasks behind
 // them are sent too, because those may fit. A full group sits out the rounds for a while, so it holds up no other.
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.isReceipt = exports.Batches = void 0;
+const batch_limit_js_1 = require("./batch_limit.js");
 const calls_js_1 = require("./calls.js");
 const encoding_js_1 = require("./encoding.js");
 const errors_js_1 = require("./errors.js");
 const ids_js_1 = require("./ids.js");
+const sharing_js_1 = require("./sharing.js");
 const tasks_js_1 = require("./tasks.js");
 const timers_js_1 = require("./timers.js");
-const BATCH_TASKS = 1000;
-const BATCH_CHARACTERS = 256 << 10; // so that a call crosses a slow link in time, and a task that is too large fails alone
-const TASK_CHARACTERS = 160; // beside its values
 const REFUSED_PAUSE = 200;
 const LATE_TIMEOUT = 1000; // for tasks whose time has passed while the event loop was blocked
 // One task can be the reason why a whole request gets these, for example from a proxy.
@@ -22,7 +22,7 @@ const CAUSED_BY_A_TASK = ["INVALID_ARGUMENT", "PERMISSION_DENIED", "FAILED_PRECO
 class Batches {
     constructor(calls) {
         this.calls = calls;
-        this.lines = new Map(); // by queue, while its calls are under way
+        this.common = { calls, lines: new Map(), sharing: new sharing_js_1.Sharing(calls), limit: new batch_limit_js_1.BatchLimit() };
     }
     async add(task) {
         const entry = entryOf(task);
@@ -51,8 +51,8 @@ class Batches {
     async addAtomically(tasks) {
         if (tasks.length === 0)
             return [];
-        if (tasks.length > BATCH_TASKS)
-            throw (0, errors_js_1.invalid)(`an atomic batch can have ${BATCH_TASKS} tasks, not ${tasks.length}`);
+        if (tasks.length > sharing_js_1.BATCH_TASKS)
+            throw (0, errors_js_1.invalid)(`an atomic batch can have ${sharing_js_1.BATCH_TASKS} tasks, not ${tasks.length}`);
         const queue = tasks.every((task) => task.queue === tasks[0].queue) ? tasks[0].queue : "-";
         const requestId = (0, ids_js_1.newId)(), entries = tasks.map((task) => entryOf(task, requestId));
         const messages = entries.map(({ message }, at) => ({ ...message, queue: queue === "-" ? tasks[at].queue : undefined }));
@@ -66,7 +66,7 @@ class Batches {
     async addInParts(queue, entries) {
         const aside = [];
         while (entries.length) {
-            const part = entries.splice(0, batchSize((at) => entries[at]));
+            const part = entries.splice(0, batchSize((at) => entries[at], batch_limit_js_1.BATCH_CHARACTERS));
             let ended;
             const stuck = await new Promise((resolve) => {
                 ended = this.lineOf(queue).add(part, resolve).then(() => resolve([]));
@@ -80,20 +80,21 @@ class Batches {
         await Promise.all(aside);
     }
     lineOf(queue) {
-        let line = this.lines.get(queue);
+        const { lines } = this.common;
+        let line = lines.get(queue);
         if (!line)
-            this.lines.set(queue, line = new Line(this.calls, queue, () => this.lines.delete(queue)));
+            lines.set(queue, line = new Line(this.common, queue));
         return line;
     }
 }
 exports.Batches = Batches;
 class Line {
-    constructor(calls, queue, onEmpty) {
-        this.calls = calls;
+    constructor(common, queue) {
+        this.common = common;
         this.queue = queue;
         this.waiting = [];
-        this.fullGroups = new Map();
-        void this.drain(onEmpty);
+        this.calls = common.calls;
+        void this.drain();
     }
     /** Resolves when each has its outcome, at the timeout at the latest. `onFullGroups` hears if only tasks of such are left. */
     add(entries, onFullGroups) {
@@ -117,15 +118,17 @@ class Line {
         return !entry.outcome && (!failure || (0, timers_js_1.now)() < caller.since + (0, calls_js_1.timeForRepeats)(this.calls.timeout));
     }
     /** Each turn lets callers whose tasks were just confirmed add their next ones first. */
-    async drain(onEmpty) {
+    async drain() {
         for (await (0, timers_js_1.nextTurn)(); this.waiting.length > 0; await (0, timers_js_1.nextTurn)()) {
             const round = this.waiting.splice(0), newest = round[round.length - 1], wasTried = Boolean(newest.failure);
-            await this.sendRound(round);
+            await (this.share(round) ?? this.sendRound(round));
             const refused = round.filter((each) => this.isWorthATry(each));
+            if (!refused.length)
+                continue;
             reportFullGroups(refused);
             // A new task ends the pause, unless the last new one did not fit into the queue either.
             const isFull = !wasTried && !newest.entry.outcome && !isGroupFull(newest.failure);
-            if (refused.length && (isFull || !this.waiting.length)) {
+            if (isFull || !this.waiting.length) {
                 await new Promise((resolve) => {
                     const timer = (0, timers_js_1.after)((0, timers_js_1.jitter)(REFUSED_PAUSE), resolve);
                     this.wake = isFull ? undefined : () => resolve((0, timers_js_1.cancel)(timer));
@@ -133,12 +136,20 @@ class Line {
             }
             this.waiting = refused.concat(this.waiting);
         }
-        onEmpty();
+        this.common.lines.delete(this.queue);
+    }
+    /** Does nothing unless the round is one small batch of new tasks, and other queues have tasks too. */
+    share(round) {
+        const { lines, sharing } = this.common;
+        if (lines.size === 1 || this.failure || this.fullGroups?.size || round.some((each) => each.failure))
+            return undefined;
+        const batch = new Batch(this, round);
+        return batch.characters <= sharing_js_1.SHARE_CHARACTERS && batchSize((at) => round[at]?.entry, Infinity) === round.length ? sharing.send(batch) : undefined;
     }
     async sendRound(round) {
         const held = new Set(), free = this.withoutFullGroups(round);
         for (let first = 0; first < free.length;) {
-            const part = free.slice(first, first += batchSize((at) => free[first + at]?.entry));
+            const part = free.slice(first, first += batchSize((at) => free[first + at]?.entry, this.common.limit.characters));
             await this.send(held.size ? part.filter((each) => !ordersOf(each).some((order) => held.has(order))) : part);
             for (const order of part.filter((each) => this.isWorthATry(each)).flatMap(ordersOf))
                 held.add(order);
@@ -146,14 +157,15 @@ class Line {
     }
     /** Also leaves out the tasks that must not overtake theirs. */
     withoutFullGroups(round) {
-        for (const [group, { until }] of this.fullGroups)
+        const { fullGroups } = this;
+        for (const [group, { until }] of fullGroups ?? [])
             if (until <= (0, timers_js_1.now)())
-                this.fullGroups.delete(group);
-        if (!this.fullGroups.size)
+                fullGroups?.delete(group);
+        if (!fullGroups?.size)
             return round;
         const held = new Set();
         return round.filter((each) => {
-            const full = this.fullGroups.get(each.entry.message.group), orders = sharedOrdersOf(each.entry);
+            const full = fullGroups.get(each.entry.message.group), orders = sharedOrdersOf(each.entry);
             if (each.entry.outcome || (!full && !orders.some((order) => held.has(order))))
                 return true;
             if (full)
@@ -164,42 +176,39 @@ class Line {
     }
     /** Settles each task, unless its failure is temporary. */
     async send(given) {
-        let batch = given.filter((each) => this.isWorthATry(each));
-        if (!batch.length)
+        const batch = new Batch(this, given.filter((each) => this.isWorthATry(each))), { limit } = this.common, began = (0, timers_js_1.now)();
+        if (!batch.count)
             return;
-        const left = batch[batch.length - 1].caller.since + this.calls.timeout - (0, timers_js_1.now)();
+        const isOnTrial = batch.count > 1 && batch.characters > batch_limit_js_1.BATCH_CHARACTERS;
         try {
             const { results } = await this.calls.call("POST", `queues/${this.queue}/tasks:batch`, undefined, {
-                timeout: left > 0 ? left : LATE_TIMEOUT,
-                onTry: () => {
-                    batch = batch.filter((each) => each.isUnderWay = this.isWorthATry(each));
-                    if (!batch.length)
-                        throw new Error("all its callers have given up");
-                    return { tasks: batch.map((each) => each.entry.message) };
-                },
-                identified: batch.map((each) => each.entry.message),
-                onDoubt: () => batch.forEach((each) => each.maybeDone = true),
-                onFailure: (error) => batch.forEach((each) => this.noteFailure(each, error)),
+                timeout: batch.timeout, identified: batch.tasks.map((each) => each.entry.message), endsWith: () => isOnTrial,
+                onTry: () => (0, sharing_js_1.requestFor)(batch.onTry()), onDoubt: () => batch.onDoubt(), onFailure: (error) => batch.onFailure(error),
             });
+            limit.answered(batch.characters, (0, timers_js_1.now)() - began);
             this.failure = undefined;
-            batch.forEach((each, at) => {
-                const outcome = outcomeOf(this.queue, each.entry, results[at]);
-                if (!(0, exports.isReceipt)(outcome))
-                    this.noteFailure(each, outcome);
-                if (!outcome.temporary)
-                    settle(each, outcome);
-            });
+            batch.tasks.forEach((each, at) => this.noteOutcome(each, outcomeOf(this.queue, each.entry, results[at])));
         }
         catch (caught) {
-            const error = caught;
+            const error = caught, { tasks } = batch;
+            if (isOnTrial) {
+                limit.failed();
+                return this.sendRound(tasks);
+            }
             if (error.temporary)
                 return;
-            const isShared = batch.some((each) => each.caller !== batch[0].caller);
+            const isShared = tasks.some((each) => each.caller !== tasks[0].caller);
             if (!isShared || !CAUSED_BY_A_TASK.includes(error.code))
-                return batch.forEach((each) => settle(each, error));
-            await this.send(batch.slice(0, batch.length >> 1));
-            await this.send(batch.slice(batch.length >> 1));
+                return tasks.forEach((each) => settle(each, error));
+            await this.send(tasks.slice(0, tasks.length >> 1));
+            await this.send(tasks.slice(tasks.length >> 1));
         }
+    }
+    noteOutcome(each, outcome) {
+        if (!(0, exports.isReceipt)(outcome))
+            this.noteFailure(each, outcome);
+        if ((0, exports.isReceipt)(outcome) || !outcome.temporary)
+            settle(each, outcome);
     }
     noteFailure(each, error) {
         each.maybeDone ||= each.isUnderWay && error.maybeDone;
@@ -207,9 +216,49 @@ class Line {
         if (error.temporary)
             each.failure = error;
         if (isGroupFull(error))
-            this.fullGroups.set(each.entry.message.group, { until: (0, timers_js_1.now)() + REFUSED_PAUSE / 2, refusal: error });
+            (this.fullGroups ??= new Map()).set(each.entry.message.group, { until: (0, timers_js_1.now)() + REFUSED_PAUSE / 2, refusal: error });
         else if (error.temporary)
             this.failure = error;
+    }
+}
+/** The tasks of a line that go in one request. */
+class Batch {
+    constructor(line, tasks) {
+        this.line = line;
+        this.tasks = tasks;
+        this.queue = line.queue;
+        this.count = tasks.length;
+        this.characters = tasks.reduce((sum, each) => sum + each.entry.characters, 0);
+    }
+    get timeout() {
+        const left = this.tasks[this.tasks.length - 1].caller.since + this.line.common.calls.timeout - (0, timers_js_1.now)();
+        return left > 0 ? left : LATE_TIMEOUT;
+    }
+    onTry() {
+        this.tasks = this.tasks.filter((each) => each.isUnderWay = this.line.isWorthATry(each));
+        return this.tasks.map((each) => each.entry.message);
+    }
+    onDoubt() {
+        for (const each of this.tasks)
+            each.maybeDone = true;
+    }
+    onFailure(error) {
+        for (const each of this.tasks)
+            this.line.noteFailure(each, error);
+    }
+    /** A task that is refused for good stays, because its caller expects the error of the queue's own request. */
+    onSharedResults(results) {
+        this.tasks = this.tasks.filter((each, at) => {
+            const outcome = outcomeOf(this.queue, each.entry, results[at]), stays = !(0, exports.isReceipt)(outcome) && !outcome.temporary;
+            if (stays)
+                this.line.noteFailure(each, outcome);
+            else
+                this.line.noteOutcome(each, outcome);
+            return stays;
+        });
+    }
+    sendRest() {
+        return this.tasks.length ? this.line.send(this.tasks) : undefined;
     }
 }
 const isReceipt = (outcome) => "duplicate" in Object(outcome);
@@ -263,16 +312,15 @@ function unlessFailed(sent, later) {
     return [];
 }
 /** A key comes once in a batch. Otherwise the repeat of a refused task could replace a newer one. */
-function batchSize(entryAt) {
-    const keys = new Set();
-    let count = 0, characters = 0;
-    for (let entry; count < BATCH_TASKS && (entry = entryAt(count)); count++) {
+function batchSize(entryAt, limit) {
+    let keys, count = 0, characters = 0;
+    for (let entry; count < sharing_js_1.BATCH_TASKS && (entry = entryAt(count)); count++) {
         const key = entry.message.replace_key;
         characters += entry.characters;
-        if ((count > 0 && characters > BATCH_CHARACTERS) || (key && keys.has(key)))
+        if ((count > 0 && characters > limit) || (key && keys?.has(key)))
             break;
         if (key)
-            keys.add(key);
+            (keys ??= new Set()).add(key);
     }
     return count;
 }
@@ -282,11 +330,7 @@ function entryOf(task, requestId) {
     if (hasNewId)
         message.task_id = (0, ids_js_1.newId)();
     message.request_id = hasNewId ? ids_js_1.FIRST_REQUEST : requestId ?? (0, ids_js_1.newId)();
-    let characters = TASK_CHARACTERS;
-    for (const value of Object.values(message))
-        if (value)
-            characters += (typeof value === "string" ? value : JSON.stringify(value)).length;
-    return { message, hasNewId, characters, outcome: undefined };
+    return { message, hasNewId, characters: (0, encoding_js_1.charactersOf)(message), outcome: undefined };
 }
 /** Nobody else knows a new id, so its "duplicate" only means that this call has repeated its request. */
 function outcomeOf(queue, { hasNewId }, { receipt, error } = {}) {

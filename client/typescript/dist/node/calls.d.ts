@@ -22,6 +22,8 @@ export interface CallOptions {
     onTry?: () => object;
     /** Called after each try that has failed. */
     onFailure?: (error: FilaError) => void;
+    /** Whether this failure ends the call, although it is temporary. */
+    endsWith?: (error: FilaError) => boolean;
     /** The parts of the request to which the library has given a request_id. */
     identified?: readonly {
         request_id?: unknown;
@@ -35,6 +37,8 @@ export declare class Calls {
     private readonly habits;
     /** When a node last answered a poll. */
     polledAt: number;
+    /** The calls of waitFor that a node may hold. */
+    waits: number;
     private warnedAt;
     private readonly warnedOf;
     private readonly turns;
@@ -59,6 +63,9 @@ export declare class Calls {
     private attempt;
     private warn;
 }
+/** Returns the function that gives the next pause between tries. */
+export declare function pauses(): () => number;
+export declare const pauseAfter: (error: FilaError, pause: number) => number;
 /** A later try would be cut off, which turns a clear refusal into an unknown outcome. */
 export declare const timeForRepeats: (timeout: number) => number;
 /** The error for the caller, who needs to know about all tries. */

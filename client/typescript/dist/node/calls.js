@@ -1,7 +1,7 @@
 "use strict";
 // Repeats a call until its outcome is known. That is safe, because each repeat has the same ids.
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.remove = exports.listAll = exports.final = exports.timeForRepeats = exports.Calls = void 0;
+exports.remove = exports.listAll = exports.final = exports.timeForRepeats = exports.pauseAfter = exports.pauses = exports.Calls = void 0;
 const encoding_js_1 = require("./encoding.js");
 const errors_js_1 = require("./errors.js");
 const timers_js_1 = require("./timers.js");
@@ -13,6 +13,7 @@ const LAST_TRY = 250;
 const WAIT_MOST = 60000; // a node refuses a longer wait
 const SLOWEST_BYTES_PER_MILLISECOND = 8;
 const BODY_MOST = 12 << 20; // of the HTTP port, which would close the connection instead of answering
+const WAIT_IN_QUERY = /([?&]wait=)([\d.]+s)/;
 const WARN_AFTER = 1000, WARNINGS_APART = 10000;
 class Calls {
     /** Nobody waits for the calls of a keeper. So those are `patient`: a try can outlast the timeout, as on a slow link. */
@@ -24,6 +25,8 @@ class Calls {
         this.habits = habits;
         /** When a node last answered a poll. */
         this.polledAt = -Infinity;
+        /** The calls of waitFor that a node may hold. */
+        this.waits = 0;
         this.warnedAt = -Infinity;
         this.warnedOf = new Set();
         // Apart, so that polling holds up no other call. Long waits would hold their turns, so they take none; their callers limit them.
@@ -40,7 +43,7 @@ class Calls {
     /** `path` follows /v1/. Throws a FilaError. */
     call(method, path, request, options = {}) {
         const kind = options.isPoll ? "poll" : method === "GET" || isWait(path) ? "look" : "change";
-        const answer = this.repeat(this.turns[waitOf(request) ? "wait" : kind], method, path, request, options);
+        const answer = this.repeat(this.turns[waitOf(path, request) ? "wait" : kind], method, path, request, options);
         return kind === "change" ? this.track(answer) : answer;
     }
     /** Lets flush() wait for a change that takes more than one call. */
@@ -55,7 +58,7 @@ class Calls {
         await Promise.allSettled(this.changes);
     }
     async repeat(turns, method, path, request, options) {
-        const { signal, timeout = this.timeout } = options, wait = waitOf(request);
+        const { signal, timeout = this.timeout } = options, wait = waitOf(path, request);
         let began = (0, timers_js_1.now)(), body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
         const until = () => began + wait + timeout, unwatch = this.cluster.watch();
         const onDoubt = () => {
@@ -63,7 +66,7 @@ class Calls {
             options.onDoubt?.();
         };
         try {
-            for (let pause = PAUSE_FIRST;; pause = Math.min(pause * 1.5, PAUSE_MOST)) {
+            for (const nextPause = pauses();;) {
                 let slowAt = Infinity;
                 try {
                     return await this.inTurn(turns, until(), options, async (queuedFor) => {
@@ -97,15 +100,20 @@ class Calls {
                     }
                     if ((0, timers_js_1.now)() >= slowAt)
                         patience *= 2;
-                    const delay = Math.max((0, timers_js_1.jitter)(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
-                    if (!error.temporary || (0, timers_js_1.now)() + delay > began + wait + (0, exports.timeForRepeats)(timeout))
+                    const delay = (0, exports.pauseAfter)(error, nextPause()), isLast = (0, timers_js_1.now)() + delay > began + wait + (0, exports.timeForRepeats)(timeout);
+                    if (!error.temporary || options.endsWith?.(error) || isLast)
                         throw final(error, maybeDone, (0, timers_js_1.now)() - began);
                     if ((0, timers_js_1.now)() > began + wait + WARN_AFTER)
                         this.warn(error);
                     await (0, timers_js_1.sleep)(delay, signal);
+                    if (!wait)
+                        continue;
                     // Only the rest. Even a node with too many waits answers a call that has none left.
-                    if (wait)
-                        body = JSON.stringify({ ...request, wait: (0, encoding_js_1.durationOf)("wait", Math.max(0, began + wait - (0, timers_js_1.now)())) });
+                    const rest = (0, encoding_js_1.durationOf)("wait", Math.max(0, began + wait - (0, timers_js_1.now)()));
+                    if (WAIT_IN_QUERY.test(path))
+                        path = path.replace(WAIT_IN_QUERY, (_, name) => name + rest);
+                    else
+                        body = JSON.stringify({ ...request, wait: rest });
                 }
             }
         }
@@ -173,6 +181,14 @@ class Calls {
     }
 }
 exports.Calls = Calls;
+/** Returns the function that gives the next pause between tries. */
+function pauses() {
+    let count = 0;
+    return () => Math.min(PAUSE_FIRST * 1.5 ** count++, PAUSE_MOST);
+}
+exports.pauses = pauses;
+const pauseAfter = (error, pause) => Math.max((0, timers_js_1.jitter)(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
+exports.pauseAfter = pauseAfter;
 /** During an upgrade, a node of 0.6.0 refuses the field over HTTP, though it ignores it over gRPC. Returns whether to try again. */
 function dropRequestIds(error, { identified = [] }) {
     if (!error.message.includes('"request_id" is no field') || !identified.some((part) => part.request_id))
@@ -182,15 +198,15 @@ function dropRequestIds(error, { identified = [] }) {
     return true;
 }
 /** How long the node may take on purpose. It accepts a duration in both of these forms. */
-function waitOf(request) {
-    const asked = request?.wait;
+function waitOf(path, request) {
+    const asked = WAIT_IN_QUERY.exec(path)?.[2] ?? request?.wait;
     const wait = typeof asked === "string" ? (0, encoding_js_1.millisecondsIn)(asked) : (asked?.seconds ?? 0) * 1000 + (asked?.nanos ?? 0) / 1e6;
     return wait > 0 && wait <= WAIT_MOST ? wait : 0;
 }
 /** By its path, because that is all that Client.call gets from the user. */
-const isWait = (path) => path.includes(":wait");
+const isWait = (path) => path.includes(":wait") || (path.startsWith("sets/") && WAIT_IN_QUERY.test(path));
 /** The list that a node's answer has, unlike the JSON of some other service behind the same proxy. */
-const listIn = (path) => /tasks:dequeue/.test(path) ? "tasks" : /tasks:(batch|ack|nack|extend)$/.test(path) ? "results" : undefined;
+const listIn = (path) => /tasks:dequeue/.test(path) ? "tasks" : /tasks:(batch|ack|nack|extend|settle)$/.test(path) ? "results" : undefined;
 /** A later try would be cut off, which turns a clear refusal into an unknown outcome. */
 const timeForRepeats = (timeout) => timeout - Math.min(timeout / 5, LAST_TRY);
 exports.timeForRepeats = timeForRepeats;

@@ -6,7 +6,6 @@ const encoding_js_1 = require("./encoding.js");
 const errors_js_1 = require("./errors.js");
 const options_js_1 = require("./options.js");
 const CHECKPOINT_BYTES = 4 << 10;
-const CALL_TIMEOUT = 5000;
 const STAND_INS = { Date: "its toISOString()", Set: "an array", Map: "an array of its entries" };
 /** Another client may have saved something that is not JSON. That stays as it is. */
 function checkpointOf({ checkpoint, checkpoint_text: text }) {
@@ -64,9 +63,8 @@ exports.encodeCheckpoint = encodeCheckpoint;
 /** For one attempt. Its saves take turns, and each sends the newest checkpoint, so a handler need not await them. */
 class Checkpoints {
     /** `over` aborts with the attempt. */
-    constructor(calls, queue, leased, over) {
-        this.calls = calls;
-        this.queue = queue;
+    constructor(verdicts, leased, over) {
+        this.verdicts = verdicts;
         this.leased = leased;
         this.over = over;
         /** Resolves when all saves so far have ended. */
@@ -84,11 +82,11 @@ class Checkpoints {
     }
     async send(text) {
         const { task_id, lease_token, lease_duration } = this.leased;
-        const request = { leases: [{ task_id, lease_token, checkpoint_text: text, checkpoint_number: ++this.sent }], lease_duration };
+        const leases = [{ task_id, lease_token, checkpoint_text: text, checkpoint_number: ++this.sent }];
         this.saved = undefined;
         for (;;) {
             try {
-                const { results: [{ status }] } = await this.calls.call("POST", `queues/${this.queue}/tasks:extend`, request, { timeout: CALL_TIMEOUT });
+                const [{ status }] = await this.verdicts.send({ verb: "extend", leases, options: { lease_duration } });
                 if (status !== "ACK_STATUS_OK")
                     throw new errors_js_1.FilaError("the checkpoint was not saved, because the lease has ended", "FAILED_PRECONDITION", { reason: "LEASE_LOST" });
                 this.saved = text;

@@ -18,6 +18,8 @@ export declare function forPeople(text: string, most: number): string;
 export declare function contentField(name: string, content: Content): Record<string, string>;
 /** Reads such a field of an answer that was asked for with payloads=text. */
 export declare function contentIn(text: string | undefined, base64?: string): Content;
+/** About the length of its JSON, without the cost of writing that. */
+export declare function charactersOf(value: unknown): number;
 export declare function durationOf(name: string, milliseconds: unknown): string;
 export declare const millisecondsIn: (duration?: string) => number;
 export declare const dateIn: (time?: string) => Date | undefined;

@@ -1,16 +1,19 @@
 "use strict";
 // Payloads and results, and the forms that the HTTP API has for values.
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.nameOf = exports.countOf = exports.wordIn = exports.dateIn = exports.millisecondsIn = exports.durationOf = exports.contentIn = exports.contentField = exports.forPeople = exports.exactText = exports.exact = exports.decode = exports.encode = exports.bytesOf = exports.textOf = exports.fromUtf8 = exports.toUtf8 = void 0;
+exports.nameOf = exports.countOf = exports.wordIn = exports.dateIn = exports.millisecondsIn = exports.durationOf = exports.charactersOf = exports.contentIn = exports.contentField = exports.forPeople = exports.exactText = exports.exact = exports.decode = exports.encode = exports.bytesOf = exports.textOf = exports.fromUtf8 = exports.toUtf8 = void 0;
 const errors_js_1 = require("./errors.js");
 const LONE_SURROGATE = /\p{Surrogate}/gu;
-const LONG_NUMBER = /\d{16}/;
+const LONG_NUMBER_DIGITS = 16;
+const SIMPLE_DEPTH = 32;
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 // Stands before a large number while it passes JSON's functions as a string. No payload can foresee it.
 const BIG = `big-${Math.random().toString(36).slice(2)}-`;
 const BIG_IN_QUOTES = new RegExp(`"${BIG}([-+.e\\d]+)"`, "g");
 const WITHOUT_JSON = [Map, Set, Promise, ArrayBuffer, Error, RegExp];
 const CHUNK_BYTES = 8192;
+/** Node's is much faster with base64 than what all runtimes have. */
+const NodeBuffer = globalThis.Buffer;
 const toUtf8 = (text) => new TextEncoder().encode(text);
 exports.toUtf8 = toUtf8;
 const fromUtf8 = (bytes) => new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
@@ -26,7 +29,7 @@ function encode(value, format) {
     if (format === "text")
         return exactText("a payload of the format text", value);
     if (format === "json")
-        return JSON.stringify(value, checkForJson).replace(BIG_IN_QUOTES, "$1");
+        return isSimple(value, SIMPLE_DEPTH) ? JSON.stringify(value) : JSON.stringify(value, checkForJson).replace(BIG_IN_QUOTES, "$1");
     if (!(value instanceof Uint8Array))
         throw new TypeError("a payload of the format bytes must be a Uint8Array");
     return new Uint8Array(value); // the caller may use its own again before this is sent
@@ -41,6 +44,17 @@ function decode(content, format) {
     return text === "" ? undefined : parseExactly(text.replace(/^\uFEFF/, ""));
 }
 exports.decode = decode;
+/** Whether checkForJson would pass all of it unchanged. JSON.stringify is three times as fast without that. */
+function isSimple(value, depth) {
+    if (typeof value === "string" || typeof value === "boolean" || value === null || value === undefined)
+        return true;
+    if (typeof value === "number")
+        return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
+    if (typeof value !== "object" || depth === 0 || "toJSON" in value)
+        return false;
+    const items = Array.isArray(value) ? value : Object.getPrototypeOf(value) === Object.prototype ? Object.values(value) : undefined;
+    return items?.every((item) => isSimple(item, depth - 1)) ?? false;
+}
 /** `value` is what toJSON has made of the original. */
 function checkForJson(key, value) {
     if (typeof value === "bigint")
@@ -58,10 +72,21 @@ function checkForJson(key, value) {
 }
 /** Whole numbers from 2^53 on, such as another language's 64-bit ids, become BigInts. */
 function parseExactly(text) {
-    if (!LONG_NUMBER.test(text))
+    if (!hasLongNumber(text))
         return JSON.parse(text);
     const marked = text.replace(STRING_OR_NUMBER, (token) => /^-?\d+$/.test(token) && typeof exact(token) === "bigint" ? `"${BIG}${token}"` : token);
     return JSON.parse(marked, (_, value) => typeof value === "string" && value.startsWith(BIG) ? BigInt(value.slice(BIG.length)) : value);
+}
+/** A run of so many digits includes a position that this looks at, so it can skip the others. */
+function hasLongNumber(text) {
+    const isDigit = (at) => text.charCodeAt(at) >= 0x30 && text.charCodeAt(at) <= 0x39;
+    for (let at = LONG_NUMBER_DIGITS - 1; at < text.length; at += LONG_NUMBER_DIGITS) {
+        const last = at;
+        while (isDigit(at))
+            if (last - --at === LONG_NUMBER_DIGITS)
+                return true;
+    }
+    return false;
 }
 function exact(digits) {
     return Number.isSafeInteger(Number(digits)) ? Number(digits) : BigInt(digits);
@@ -85,6 +110,8 @@ exports.forPeople = forPeople;
 function contentField(name, content) {
     if (typeof content === "string")
         return { [`${name}_text`]: content };
+    if (NodeBuffer)
+        return { [name]: NodeBuffer.from(content.buffer, content.byteOffset, content.length).toString("base64") };
     let binary = "";
     for (let at = 0; at < content.length; at += CHUNK_BYTES) {
         binary += String.fromCharCode.apply(null, content.subarray(at, at + CHUNK_BYTES));
@@ -96,12 +123,26 @@ exports.contentField = contentField;
 function contentIn(text, base64 = "") {
     if (text !== undefined)
         return text;
+    if (NodeBuffer)
+        return new Uint8Array(NodeBuffer.from(base64, "base64"));
     const binary = atob(base64), bytes = new Uint8Array(binary.length);
     for (let at = 0; at < bytes.length; at++)
         bytes[at] = binary.charCodeAt(at);
     return bytes;
 }
 exports.contentIn = contentIn;
+/** About the length of its JSON, without the cost of writing that. */
+function charactersOf(value) {
+    if (typeof value === "string")
+        return value.length + 2;
+    if (!value || typeof value !== "object")
+        return value === undefined ? 0 : 8;
+    let characters = 2;
+    for (const name in value)
+        characters += name.length + 4 + charactersOf(value[name]);
+    return characters;
+}
+exports.charactersOf = charactersOf;
 function durationOf(name, milliseconds) {
     if (typeof milliseconds !== "number" || Number.isNaN(milliseconds))
         throw new TypeError(`${name} must be a number of milliseconds`);

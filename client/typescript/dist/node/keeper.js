@@ -14,6 +14,7 @@ const policy_js_1 = require("./policy.js");
 const settler_js_1 = require("./settler.js");
 const timers_js_1 = require("./timers.js");
 const transport_js_1 = require("./transport.js");
+const verdicts_js_1 = require("./verdicts.js");
 const WAIT = 10000; // at an empty queue
 const HOST_BYTES = 117; // with the pid, a worker's id has at most 128
 const TICK = 100;
@@ -158,7 +159,7 @@ class Keeper {
         }
         const leases = [...due], calls = [];
         while (leases.length)
-            calls.push(this.extend(leases.splice(0, settler_js_1.CALL_LEASES)));
+            calls.push(this.extend(leases.splice(0, verdicts_js_1.CALL_LEASES)));
         this.isExtending = true;
         void Promise.all(calls).then(() => this.isExtending = false);
     }

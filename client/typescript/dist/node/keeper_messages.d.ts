@@ -65,6 +65,10 @@ export interface Nack {
     whole_group?: boolean;
     stack_trace?: string;
 }
+export interface FollowUp {
+    queue: string;
+    task: object;
+}
 /** How an attempt has ended. With `drop`, the cluster has ended it. A `done` can still follow that. Only a quick task has a `quickGroup`. */
 export declare type Outcome = {
     token: string;
@@ -73,7 +77,7 @@ export declare type Outcome = {
     kind: "done";
     id: string;
     result: Record<string, string>;
-    next: object[];
+    next: FollowUp[];
     quickGroup?: string;
 } | {
     kind: "failed";

@@ -13,6 +13,7 @@ const timers_js_1 = require("./timers.js");
 const transport_js_1 = require("./transport.js");
 const IDLE_SOCKETS_MOST = 48;
 const PROBE_CONNECT_MOST = 3000; // until then, even a background probe keeps the process from ending
+const LONG_BODY = 16 << 10; // as a string, it would be copied behind the headers first
 const REFUSED_CERTIFICATE = /alert certificate (revoked|expired|required)/;
 class NodeTransport {
     constructor(files) {
@@ -51,7 +52,7 @@ class NodeTransport {
                         resolve({ status: response.statusCode ?? 0, text: Buffer.concat(parts).toString(), leader });
                     });
                 });
-                sent.end(request.body);
+                sent.end(request.body && request.body.length > LONG_BODY ? Buffer.from(request.body) : request.body);
             };
             start();
         });

@@ -16,8 +16,6 @@ const HOOK_METHODS = ["aroundEnqueue", "aroundHandler"];
 class Producer {
     /** @internal */
     constructor(urls, transport, habits, options) {
-        /** @internal The calls of Queue.wait that are open. */
-        this.waits = 0;
         const { timeout = 30000, hooks = [], logger = console } = options;
         this.hooks = [...hooks];
         if (!this.hooks.every(isHook))

@@ -8,12 +8,8 @@ const options_js_1 = require("./options.js");
 const results_js_1 = require("./results.js");
 const settings_js_1 = require("./settings.js");
 const tasks_js_1 = require("./tasks.js");
-const timers_js_1 = require("./timers.js");
 const waits_js_1 = require("./waits.js");
 const prepared = new WeakSet(); // by Queue.task(); as a payload, such a task would lose its options
-const WAIT_MOST = 10000; // for one call
-const WAITS_MOST = 64; // each takes one of a node's HTTP connections, so further ones poll
-const POLL_FIRST = 20, POLL_MOST = 4000;
 const CALL_IDS = 1000;
 class Queue {
     /** @internal */
@@ -43,31 +39,26 @@ class Queue {
     }
     /** Waits until the task has ended, and returns its handler's result. Throws TaskFailed, ResultLost or NotDone. */
     async wait(task, options) {
-        const id = this.idOf(task), client = this.client;
-        return (0, waits_js_1.waitFor)(client.calls, `task ${id}`, options, async (until, signal) => {
-            for (let pause = POLL_FIRST;; pause = Math.min(2 * pause, POLL_MOST)) {
-                const places = Number(client.waits < WAITS_MOST), wait = places * Math.max(0, Math.min(until - (0, timers_js_1.now)(), WAIT_MOST));
-                client.waits += places;
-                const answer = await client.calls.call("POST", `${this.path}/tasks:wait?payloads=text`, { task_id: id, wait: (0, encoding_js_1.durationOf)("timeout", wait) }, { signal, isPoll: !wait }).finally(() => client.waits -= places);
-                const end = (0, encoding_js_1.wordIn)(answer.end), why = answer.reason && `: ${answer.reason}`;
-                if (end === "done") {
-                    const { result, problem } = (0, results_js_1.resultIn)(answer, this.format, `client.queue("${this.name}"`);
-                    if (problem)
-                        throw (0, results_js_1.lost)(id, problem);
-                    return result;
-                }
-                if (end === "dead")
-                    throw new errors_js_1.TaskFailed(`task ${id} failed for good${why}`, end);
-                if (answer.replaced_by)
-                    throw new errors_js_1.TaskFailed(`task ${id} was replaced by task ${answer.replaced_by}`, "cancelled", answer.replaced_by);
-                if (end === "cancelled")
-                    throw new errors_js_1.TaskFailed(`task ${id} was cancelled${why}`, end);
-                if ((0, timers_js_1.now)() >= until)
-                    throw new errors_js_1.NotDone(`task ${id} has not ended within ${options?.timeout} ms`);
-                if (!places)
-                    await (0, timers_js_1.sleep)(Math.min((0, timers_js_1.jitter)(pause), until - (0, timers_js_1.now)()), signal);
-            }
+        const id = this.idOf(task), { calls } = this.client;
+        const answer = await (0, waits_js_1.waitFor)(calls, options, {
+            about: `task ${id}`,
+            ask: (wait, given) => calls.call("POST", `${this.path}/tasks:wait?payloads=text`, { task_id: id, wait }, given),
+            hasEnded: ({ end }) => ["done", "dead", "cancelled"].includes((0, encoding_js_1.wordIn)(end)),
         });
+        const end = (0, encoding_js_1.wordIn)(answer.end), why = answer.reason && `: ${answer.reason}`;
+        if (end === "done") {
+            const { result, problem } = (0, results_js_1.resultIn)(answer, this.format, `client.queue("${this.name}"`);
+            if (problem)
+                throw (0, results_js_1.lost)(id, problem);
+            return result;
+        }
+        if (end === "dead")
+            throw new errors_js_1.TaskFailed(`task ${id} failed for good${why}`, end);
+        if (answer.replaced_by)
+            throw new errors_js_1.TaskFailed(`task ${id} was replaced by task ${answer.replaced_by}`, "cancelled", answer.replaced_by);
+        if (end === "cancelled")
+            throw new errors_js_1.TaskFailed(`task ${id} was cancelled${why}`, end);
+        throw new errors_js_1.NotDone(`task ${id} has not ended within ${options?.timeout} ms`);
     }
     /** Does not wait. Undefined once the queue has forgotten the task. It needs the permission `status`. */
     async status(task) {

@@ -9,6 +9,7 @@ const ids_js_1 = require("./ids.js");
 const keeper_messages_js_1 = require("./keeper_messages.js");
 const settler_js_1 = require("./settler.js");
 const timers_js_1 = require("./timers.js");
+const verdicts_js_1 = require("./verdicts.js");
 const worker_js_1 = require("./worker.js");
 const LEASE = 12 * 3600 * 1000; // nothing extends it, and a handler may stand in a debugger
 const RETRY = 24 * 3600 * 1000; // so that the speed of a test does not decide whether a failed task runs again
@@ -18,7 +19,8 @@ async function runNext(calls, queue, handler) {
     if (!leased)
         return false;
     const { hooks, calls: { logger, warnOnce } } = queue["client"];
-    const attempt = new attempt_js_1.Attempt(leased, { queue: queue.name, format: queue.format, calls, logger, warnOnce, report: () => undefined });
+    const verdicts = new verdicts_js_1.Verdicts(calls, queue.name);
+    const attempt = new attempt_js_1.Attempt(leased, { queue: queue.name, format: queue.format, verdicts, logger, warnOnce, report: () => undefined });
     const limit = (0, encoding_js_1.millisecondsIn)(leased.time_limit), errors = [];
     const expire = () => attempt.abort(new Error(`task ${attempt.id} has exceeded its time limit of ${limit / 1000} s`));
     const timer = limit ? (0, timers_js_1.after)(limit, expire) : undefined;

@@ -9,9 +9,7 @@ const hooks_js_1 = require("./hooks.js");
 const options_js_1 = require("./options.js");
 const results_js_1 = require("./results.js");
 const tasks_js_1 = require("./tasks.js");
-const timers_js_1 = require("./timers.js");
 const waits_js_1 = require("./waits.js");
-const POLL_FIRST = 20, POLL_MOST = 1000;
 class Sets {
     /** @internal */
     constructor(calls, hooks) {
@@ -46,19 +44,17 @@ class Sets {
     }
     /** Waits until it has finished, even if members have failed. If it requires success, it throws SetFailed instead. */
     async wait(set, options) {
-        const path = pathOf(set), what = `set ${typeof set === "string" ? set : set.name}`;
-        return (0, waits_js_1.waitFor)(this.calls, what, options, async (until, signal) => {
-            for (let pause = POLL_FIRST;; pause = Math.min(pause * 1.5, POLL_MOST)) {
-                const found = await this.ask("GET", path, undefined, { signal, isPoll: true });
-                if (found.state === "finished")
-                    return found;
-                if (found.state === "failed")
-                    throw new errors_js_1.SetFailed(`${what} requires success, but ${found.failed} of its members failed`);
-                if ((0, timers_js_1.now)() >= until)
-                    throw new errors_js_1.NotDone(`${what} has not finished within ${options?.timeout} ms: it is ${found.state}, with ${found.pending} pending`);
-                await (0, timers_js_1.sleep)(Math.min(pause, until - (0, timers_js_1.now)()), signal);
-            }
+        const path = pathOf(set), about = `set ${typeof set === "string" ? set : set.name}`;
+        const found = await (0, waits_js_1.waitFor)(this.calls, options, {
+            about,
+            ask: (wait, given) => this.ask("GET", `${path}?wait=${wait}`, undefined, given),
+            hasEnded: ({ state }) => state === "finished" || state === "failed",
         });
+        if (found.state === "finished")
+            return found;
+        if (found.state === "failed")
+            throw new errors_js_1.SetFailed(`${about} requires success, but ${found.failed} of its members failed`);
+        throw new errors_js_1.NotDone(`${about} has not finished within ${options?.timeout} ms: it is ${found.state}, with ${found.pending} pending`);
     }
     /** Its members with their results, for `for await`, which reads them page by page. */
     async *members(set, options) {

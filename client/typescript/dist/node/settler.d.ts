@@ -1,6 +1,5 @@
 import { Calls } from "./calls.js";
 import { Outcome, Report, Ticket } from "./keeper_messages.js";
-export declare const CALL_LEASES = 1000;
 export interface Lease extends Ticket {
     id: string;
     token: string;
@@ -18,10 +17,8 @@ export declare class Settler {
     private readonly queue;
     private readonly leases;
     private readonly stopping;
-    private readonly acks;
-    private readonly others;
-    private ackCalls;
-    private otherCalls;
+    private readonly verdicts;
+    private open;
     private returns;
     private waiters;
     private readonly unconfirmed;
@@ -45,11 +42,10 @@ export declare class Settler {
     private addSuccess;
     /** The group's other tasks go back after its snooze, or this worker would get them again. */
     private addFailure;
-    private addReturn;
+    private trackReturn;
+    private track;
     private change;
     private changed;
-    private sendAcks;
-    private sendOthers;
     private giveBack;
     private nack;
     /** While the next tasks are refused, for example because their queue is full, this one waits with its lease. */
@@ -57,6 +53,5 @@ export declare class Settler {
     /** Returns no results if it has failed for good. */
     private update;
     private ended;
-    private call;
 }
 export {};

@@ -1,19 +1,15 @@
 "use strict";
 // Tells the cluster how attempts have ended. It repeats each call for as long as no node answers.
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.Settler = exports.referenceTo = exports.CALL_LEASES = void 0;
+exports.Settler = exports.referenceTo = void 0;
 const node_events_1 = require("node:events");
 const encoding_js_1 = require("./encoding.js");
 const keeper_messages_js_1 = require("./keeper_messages.js");
 const policy_js_1 = require("./policy.js");
 const timers_js_1 = require("./timers.js");
-exports.CALL_LEASES = 1000;
-const ACK_CALLS = 2; // at the same time; more would only be smaller
-const ACK_CHARACTERS = 512 << 10;
+const verdicts_js_1 = require("./verdicts.js");
 const ACK_WAIT = 100; // the longest that a dequeue waits for the acks of quick tasks
-const OTHER_CALLS = 16; // each takes a connection
 const UNSETTLED_MOST = 5000;
-const CALL_TIMEOUT = 5000;
 const REFUSED_DELAY = 10000;
 function referenceTo(lease, progress) {
     return { task_id: lease.id, lease_token: lease.token, progress };
@@ -25,17 +21,15 @@ class Settler {
         this.queue = queue;
         this.leases = leases;
         this.stopping = stopping;
-        this.acks = [];
-        this.others = [];
-        this.ackCalls = 0;
-        this.otherCalls = 0;
+        this.open = 0; // outcomes that are being sent
         this.returns = 0; // of groups or unbegun tasks, which later tasks must not overtake
         this.waiters = [];
         this.unconfirmed = new Map(); // verdicts that are not answered yet
         this.quickAcks = new Map(); // those that are acks of quick tasks, with their groups
         this.givenUp = new AbortController();
         stopping.addEventListener("abort", () => this.changed());
-        (0, node_events_1.setMaxListeners)(2 * (ACK_CALLS + OTHER_CALLS), this.givenUp.signal);
+        (0, node_events_1.setMaxListeners)(2 * verdicts_js_1.CALLS_MOST, this.givenUp.signal);
+        this.verdicts = new verdicts_js_1.Verdicts(calls, queue, this.givenUp.signal);
     }
     add(outcomes) {
         const unbegun = [];
@@ -53,15 +47,12 @@ class Settler {
                 this.leases.delete(lease.token);
         }
         if (unbegun.length)
-            this.addReturn(() => this.giveBack(unbegun));
-        while (this.ackCalls < ACK_CALLS && this.acks.length)
-            void this.sendAcks();
-        while (this.otherCalls < OTHER_CALLS && this.others.length)
-            void this.sendOthers();
+            this.trackReturn(this.giveBack(unbegun));
+        this.verdicts.flush();
     }
     /** Until the worker may take more tasks. */
     async room() {
-        while (!this.stopping.aborted && (this.returns || this.acks.length + this.others.length >= UNSETTLED_MOST))
+        while (!this.stopping.aborted && (this.returns || this.open >= UNSETTLED_MOST))
             await this.change();
     }
     /** An ack is on its way although its lease may be over. It counts only if no dequeue overtakes it. */
@@ -98,10 +89,10 @@ class Settler {
             this.givenUp.abort();
         };
         const timer = (0, timers_js_1.after)(patience, giveUp);
-        while (this.unconfirmed.size && (this.ackCalls || this.otherCalls))
+        while (this.unconfirmed.size && this.open)
             await this.change();
         const tidyUp = (0, timers_js_1.after)(policy_js_1.TIDY_UP, giveUp);
-        while (this.ackCalls || this.otherCalls)
+        while (this.open)
             await this.change();
         (0, timers_js_1.cancel)(timer);
         (0, timers_js_1.cancel)(tidyUp);
@@ -113,10 +104,10 @@ class Settler {
     addSuccess(lease, outcome) {
         this.unconfirmed.set(lease, "done");
         if (outcome.next.length)
-            return void this.others.push(() => this.complete(lease, outcome));
-        this.acks.push({ lease, result: outcome.result });
+            return this.track(this.complete(lease, outcome));
         if (outcome.quickGroup !== undefined)
             this.quickAcks.set(lease, outcome.quickGroup);
+        this.track(this.update([lease], { verb: "ack", leases: [{ ...referenceTo(lease), ...outcome.result }] }));
     }
     /** The group's other tasks go back after its snooze, or this worker would get them again. */
     addFailure(lease, { nack, progress, unbegun }) {
@@ -129,13 +120,20 @@ class Settler {
             await this.giveBack(waiting);
         };
         if (nack.whole_group)
-            this.addReturn(send);
+            this.trackReturn(send());
         else
-            this.others.push(send);
+            this.track(send());
     }
-    addReturn(send) {
+    trackReturn(sending) {
         this.returns++;
-        this.others.push(() => send().finally(() => this.returns--));
+        this.track(sending.finally(() => this.returns--));
+    }
+    track(sending) {
+        this.open++;
+        void sending.then(() => {
+            this.open--;
+            this.changed();
+        });
     }
     change() {
         return new Promise((resolve) => this.waiters.push(resolve));
@@ -144,42 +142,23 @@ class Settler {
         for (const wake of this.waiters.splice(0))
             wake();
     }
-    async sendAcks() {
-        this.ackCalls++;
-        while (this.acks.length) {
-            let count = 0;
-            for (let size = 0; count < Math.min(this.acks.length, exports.CALL_LEASES) && size < ACK_CHARACTERS; count++) {
-                size += Object.values(this.acks[count].result)[0].length;
-            }
-            const batch = this.acks.splice(0, count);
-            await this.update("ack", batch.map((each) => each.lease), { leases: batch.map((each) => ({ ...referenceTo(each.lease), ...each.result })) });
-            this.changed();
-        }
-        this.ackCalls--;
-    }
-    async sendOthers() {
-        this.otherCalls++;
-        for (let send; (send = this.others.shift()); this.changed())
-            await send();
-        this.otherCalls--;
-    }
     async giveBack(leases) {
-        for (let first = 0; first < leases.length; first += exports.CALL_LEASES) {
-            const part = leases.slice(first, first + exports.CALL_LEASES);
-            await this.update("nack", part, { leases: part.map((lease) => referenceTo(lease)), not_begun: true });
+        for (let first = 0; first < leases.length; first += verdicts_js_1.CALL_LEASES) {
+            const part = leases.slice(first, first + verdicts_js_1.CALL_LEASES);
+            await this.update(part, { verb: "nack", leases: part.map((lease) => referenceTo(lease)), options: { not_begun: true } });
         }
     }
     async nack(lease, nack, progress) {
-        const [result] = await this.update("nack", [lease], { ...nack, leases: [referenceTo(lease, progress)] });
+        const [result] = await this.update([lease], { verb: "nack", leases: [referenceTo(lease, progress)], options: nack });
         if (result?.dead)
             this.calls.logger.error(`fila: task ${lease.id} failed for good, and is now a dead letter`);
     }
     /** While the next tasks are refused, for example because their queue is full, this one waits with its lease. */
     async complete(lease, { result, next, progress }) {
-        const request = { lease: { ...referenceTo(lease), ...result }, follow_ups: next };
+        const verdict = { verb: "complete", leases: [{ ...referenceTo(lease), ...result }], options: { follow_ups: next } };
         for (;;) {
             try {
-                return this.ended([lease], [await this.call("complete", request)]);
+                return this.ended([lease], await this.verdicts.send(verdict));
             }
             catch (caught) {
                 if (this.givenUp.signal.aborted)
@@ -199,11 +178,11 @@ class Settler {
         }
     }
     /** Returns no results if it has failed for good. */
-    async update(verb, leases, request) {
+    async update(leases, verdict) {
         let results = [];
         for (;;) {
             try {
-                ({ results } = await this.call(verb, request));
+                results = await this.verdicts.send(verdict);
                 break;
             }
             catch (error) {
@@ -212,7 +191,8 @@ class Settler {
                 const { message, temporary } = error;
                 if (temporary)
                     continue;
-                this.calls.logger.error(`fila: ${leases.length} tasks of queue ${this.queue} stay leased: ${message}`);
+                const which = leases.length === 1 ? `task ${leases[0].id} of queue ${this.queue} stays` : `${leases.length} tasks of queue ${this.queue} stay`;
+                this.calls.logger.error(`fila: ${which} leased: ${message}`);
                 break;
             }
         }
@@ -228,9 +208,6 @@ class Settler {
                 return;
             this.calls.logger.warn(`fila: the lease of task ${lease.id} had ended; unless it was cancelled, another worker may get it`);
         });
-    }
-    call(verb, request) {
-        return this.calls.call("POST", `queues/${this.queue}/tasks:${verb}`, request, { timeout: CALL_TIMEOUT, signal: this.givenUp.signal });
     }
 }
 exports.Settler = Settler;

@@ -1,22 +1,26 @@
 "use strict";
-// Ends a wait at its own timeout, also while its calls get no answer.
+// Waits for the end of a task or a set, and gives up at its own timeout, also while its calls get no answer.
 //
 // Many waits take turns, and one whose turn comes late may find that its task had ended in time. So none is cut off while
 // that line moves.
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.waitFor = void 0;
+const encoding_js_1 = require("./encoding.js");
 const errors_js_1 = require("./errors.js");
 const options_js_1 = require("./options.js");
 const timers_js_1 = require("./timers.js");
+const WAIT_MOST = 10000; // for one call
+const WAITS_MOST = 64; // each takes one of a node's HTTP connections, so further ones poll
+const POLL_FIRST = 20, POLL_MOST = 4000;
 const LAST_ANSWER = 200; // the node ends the wait at the timeout, and its answer has to come back
 const FIRST_ANSWER = 1000; // even a timeout of 0 connects and asks once
 const CROWD = 2; // more for each other wait with a timeout, whose calls can be ahead
 let waits = 0;
-/** `wait` gets the time at which it should give up by itself. */
-async function waitFor(calls, what, options, wait) {
+/** Returns the last answer. If that shows no end, the time is over. */
+async function waitFor(calls, options, question) {
     const { timeout = Infinity, signal } = (0, options_js_1.checked)("a wait", options, { timeout: options_js_1.TIME, signal: options_js_1.SIGNAL });
     if (!(timeout < 2 ** 31))
-        return wait((0, timers_js_1.now)() + timeout, signal);
+        return askUntil(calls, question, (0, timers_js_1.now)() + timeout, signal);
     signal?.throwIfAborted();
     const controller = new AbortController(), passOn = () => controller.abort(signal?.reason);
     const patience = Math.max(timeout + LAST_ANSWER, FIRST_ANSWER), due = (0, timers_js_1.now)() + patience;
@@ -25,13 +29,13 @@ async function waitFor(calls, what, options, wait) {
         if (left > 0)
             cancel = (0, timers_js_1.deadline)(left, expire);
         else
-            controller.abort(new errors_js_1.NotDone(`no node has said within ${timeout} ms whether ${what} has ended`));
+            controller.abort(new errors_js_1.NotDone(`no node has said within ${timeout} ms whether ${question.about} has ended`));
     };
     let cancel = (0, timers_js_1.deadline)(patience, expire);
     signal?.addEventListener("abort", passOn);
     waits++;
     try {
-        return await wait((0, timers_js_1.now)() + timeout, controller.signal);
+        return await askUntil(calls, question, (0, timers_js_1.now)() + timeout, controller.signal);
     }
     finally {
         waits--;
@@ -40,3 +44,16 @@ async function waitFor(calls, what, options, wait) {
     }
 }
 exports.waitFor = waitFor;
+async function askUntil(calls, { ask, hasEnded }, until, signal) {
+    for (let pause = POLL_FIRST;;) {
+        const began = (0, timers_js_1.now)(), places = Number(calls.waits < WAITS_MOST), wait = places * Math.max(0, Math.min(until - began, WAIT_MOST));
+        calls.waits += places;
+        const answer = await ask((0, encoding_js_1.durationOf)("timeout", wait), { signal, isPoll: !wait }).finally(() => calls.waits -= places);
+        if (hasEnded(answer) || (0, timers_js_1.now)() >= until)
+            return answer;
+        const wasHeld = wait > 0 && (0, timers_js_1.now)() >= began + wait; // a node can also answer early, as when it stops
+        if (!wasHeld)
+            await (0, timers_js_1.sleep)(Math.min((0, timers_js_1.jitter)(pause), until - (0, timers_js_1.now)()), signal);
+        pause = wasHeld ? POLL_FIRST : Math.min(2 * pause, POLL_MOST);
+    }
+}

@@ -9,6 +9,7 @@ export interface Answer extends Warned {
     receipt?: Warned;
     receipts?: Warned[];
     results?: Answer[];
+    complete?: Answer;
     set?: {
         name: string;
     };

@@ -17,6 +17,7 @@ const policy_js_1 = require("./policy.js");
 const reserve_js_1 = require("./reserve.js");
 const slow_group_js_1 = require("./slow_group.js");
 const timers_js_1 = require("./timers.js");
+const verdicts_js_1 = require("./verdicts.js");
 const SLICE = 5; // after beginning handlers for so long, it lets timers, signals and messages in
 const BLOCKING = 100; // a handler that takes so long to its first await blocks the event loop
 const LAST_CHANCE = 1000; // for handlers to end after the grace period
@@ -63,7 +64,7 @@ class Worker {
         this.slowGroup = new slow_group_js_1.SlowGroup(concurrency);
         const { logger, warnOnce, timeout } = client.calls;
         this.surroundings = {
-            queue: name, format, calls: client.calls, logger, warnOnce, backoff,
+            queue: name, format, verdicts: new verdicts_js_1.Verdicts(client.calls, name), logger, warnOnce, backoff,
             report: (token, progress) => this.send({ kind: "progress", token, progress }),
         };
         this.done = new Promise((resolve, reject) => this.end = () => {

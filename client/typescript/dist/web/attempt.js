@@ -23,7 +23,7 @@ export class Attempt {
             const text = encodeCheckpoint(value);
             this.checkpoint = checkpointOf({ checkpoint_text: text });
             const { signal } = this.#controller ??= new AbortController();
-            return (this.#checkpoints ??= new Checkpoints(this.#around.calls, this.queue, this.#leased, signal)).save(text);
+            return (this.#checkpoints ??= new Checkpoints(this.#around.verdicts, this.#leased, signal)).save(text);
         };
         this.progress = (done, total = 0, note = "") => {
             try {

@@ -1,19 +1,18 @@
+import { BATCH_CHARACTERS, BatchLimit } from "./batch_limit.js";
 import { final, timeForRepeats } from "./calls.js";
-import { wordIn } from "./encoding.js";
+import { charactersOf, wordIn } from "./encoding.js";
 import { errorOf, FilaError, invalid, unavailable } from "./errors.js";
 import { FIRST_REQUEST, newId } from "./ids.js";
+import { BATCH_TASKS, requestFor, SHARE_CHARACTERS, Sharing } from "./sharing.js";
 import { messageOf } from "./tasks.js";
 import { after, cancel, deadline, jitter, nextTurn, now } from "./timers.js";
-const BATCH_TASKS = 1000;
-const BATCH_CHARACTERS = 256 << 10;
-const TASK_CHARACTERS = 160;
 const REFUSED_PAUSE = 200;
 const LATE_TIMEOUT = 1000;
 const CAUSED_BY_A_TASK = ["INVALID_ARGUMENT", "PERMISSION_DENIED", "FAILED_PRECONDITION", "RESOURCE_EXHAUSTED"];
 export class Batches {
     constructor(calls) {
         this.calls = calls;
-        this.lines = new Map();
+        this.common = { calls, lines: new Map(), sharing: new Sharing(calls), limit: new BatchLimit() };
     }
     async add(task) {
         const entry = entryOf(task);
@@ -55,7 +54,7 @@ export class Batches {
     async addInParts(queue, entries) {
         const aside = [];
         while (entries.length) {
-            const part = entries.splice(0, batchSize((at) => entries[at]));
+            const part = entries.splice(0, batchSize((at) => entries[at], BATCH_CHARACTERS));
             let ended;
             const stuck = await new Promise((resolve) => {
                 ended = this.lineOf(queue).add(part, resolve).then(() => resolve([]));
@@ -69,19 +68,20 @@ export class Batches {
         await Promise.all(aside);
     }
     lineOf(queue) {
-        let line = this.lines.get(queue);
+        const { lines } = this.common;
+        let line = lines.get(queue);
         if (!line)
-            this.lines.set(queue, line = new Line(this.calls, queue, () => this.lines.delete(queue)));
+            lines.set(queue, line = new Line(this.common, queue));
         return line;
     }
 }
 class Line {
-    constructor(calls, queue, onEmpty) {
-        this.calls = calls;
+    constructor(common, queue) {
+        this.common = common;
         this.queue = queue;
         this.waiting = [];
-        this.fullGroups = new Map();
-        void this.drain(onEmpty);
+        this.calls = common.calls;
+        void this.drain();
     }
     add(entries, onFullGroups) {
         return new Promise((resolve) => {
@@ -103,14 +103,16 @@ class Line {
     isWorthATry({ entry, failure, caller }) {
         return !entry.outcome && (!failure || now() < caller.since + timeForRepeats(this.calls.timeout));
     }
-    async drain(onEmpty) {
+    async drain() {
         for (await nextTurn(); this.waiting.length > 0; await nextTurn()) {
             const round = this.waiting.splice(0), newest = round[round.length - 1], wasTried = Boolean(newest.failure);
-            await this.sendRound(round);
+            await (this.share(round) ?? this.sendRound(round));
             const refused = round.filter((each) => this.isWorthATry(each));
+            if (!refused.length)
+                continue;
             reportFullGroups(refused);
             const isFull = !wasTried && !newest.entry.outcome && !isGroupFull(newest.failure);
-            if (refused.length && (isFull || !this.waiting.length)) {
+            if (isFull || !this.waiting.length) {
                 await new Promise((resolve) => {
                     const timer = after(jitter(REFUSED_PAUSE), resolve);
                     this.wake = isFull ? undefined : () => resolve(cancel(timer));
@@ -118,26 +120,34 @@ class Line {
             }
             this.waiting = refused.concat(this.waiting);
         }
-        onEmpty();
+        this.common.lines.delete(this.queue);
+    }
+    share(round) {
+        const { lines, sharing } = this.common;
+        if (lines.size === 1 || this.failure || this.fullGroups?.size || round.some((each) => each.failure))
+            return undefined;
+        const batch = new Batch(this, round);
+        return batch.characters <= SHARE_CHARACTERS && batchSize((at) => round[at]?.entry, Infinity) === round.length ? sharing.send(batch) : undefined;
     }
     async sendRound(round) {
         const held = new Set(), free = this.withoutFullGroups(round);
         for (let first = 0; first < free.length;) {
-            const part = free.slice(first, first += batchSize((at) => free[first + at]?.entry));
+            const part = free.slice(first, first += batchSize((at) => free[first + at]?.entry, this.common.limit.characters));
             await this.send(held.size ? part.filter((each) => !ordersOf(each).some((order) => held.has(order))) : part);
             for (const order of part.filter((each) => this.isWorthATry(each)).flatMap(ordersOf))
                 held.add(order);
         }
     }
     withoutFullGroups(round) {
-        for (const [group, { until }] of this.fullGroups)
+        const { fullGroups } = this;
+        for (const [group, { until }] of fullGroups ?? [])
             if (until <= now())
-                this.fullGroups.delete(group);
-        if (!this.fullGroups.size)
+                fullGroups?.delete(group);
+        if (!fullGroups?.size)
             return round;
         const held = new Set();
         return round.filter((each) => {
-            const full = this.fullGroups.get(each.entry.message.group), orders = sharedOrdersOf(each.entry);
+            const full = fullGroups.get(each.entry.message.group), orders = sharedOrdersOf(each.entry);
             if (each.entry.outcome || (!full && !orders.some((order) => held.has(order))))
                 return true;
             if (full)
@@ -147,42 +157,39 @@ class Line {
         });
     }
     async send(given) {
-        let batch = given.filter((each) => this.isWorthATry(each));
-        if (!batch.length)
+        const batch = new Batch(this, given.filter((each) => this.isWorthATry(each))), { limit } = this.common, began = now();
+        if (!batch.count)
             return;
-        const left = batch[batch.length - 1].caller.since + this.calls.timeout - now();
+        const isOnTrial = batch.count > 1 && batch.characters > BATCH_CHARACTERS;
         try {
             const { results } = await this.calls.call("POST", `queues/${this.queue}/tasks:batch`, undefined, {
-                timeout: left > 0 ? left : LATE_TIMEOUT,
-                onTry: () => {
-                    batch = batch.filter((each) => each.isUnderWay = this.isWorthATry(each));
-                    if (!batch.length)
-                        throw new Error("all its callers have given up");
-                    return { tasks: batch.map((each) => each.entry.message) };
-                },
-                identified: batch.map((each) => each.entry.message),
-                onDoubt: () => batch.forEach((each) => each.maybeDone = true),
-                onFailure: (error) => batch.forEach((each) => this.noteFailure(each, error)),
+                timeout: batch.timeout, identified: batch.tasks.map((each) => each.entry.message), endsWith: () => isOnTrial,
+                onTry: () => requestFor(batch.onTry()), onDoubt: () => batch.onDoubt(), onFailure: (error) => batch.onFailure(error),
             });
+            limit.answered(batch.characters, now() - began);
             this.failure = undefined;
-            batch.forEach((each, at) => {
-                const outcome = outcomeOf(this.queue, each.entry, results[at]);
-                if (!isReceipt(outcome))
-                    this.noteFailure(each, outcome);
-                if (!outcome.temporary)
-                    settle(each, outcome);
-            });
+            batch.tasks.forEach((each, at) => this.noteOutcome(each, outcomeOf(this.queue, each.entry, results[at])));
         }
         catch (caught) {
-            const error = caught;
+            const error = caught, { tasks } = batch;
+            if (isOnTrial) {
+                limit.failed();
+                return this.sendRound(tasks);
+            }
             if (error.temporary)
                 return;
-            const isShared = batch.some((each) => each.caller !== batch[0].caller);
+            const isShared = tasks.some((each) => each.caller !== tasks[0].caller);
             if (!isShared || !CAUSED_BY_A_TASK.includes(error.code))
-                return batch.forEach((each) => settle(each, error));
-            await this.send(batch.slice(0, batch.length >> 1));
-            await this.send(batch.slice(batch.length >> 1));
+                return tasks.forEach((each) => settle(each, error));
+            await this.send(tasks.slice(0, tasks.length >> 1));
+            await this.send(tasks.slice(tasks.length >> 1));
         }
+    }
+    noteOutcome(each, outcome) {
+        if (!isReceipt(outcome))
+            this.noteFailure(each, outcome);
+        if (isReceipt(outcome) || !outcome.temporary)
+            settle(each, outcome);
     }
     noteFailure(each, error) {
         each.maybeDone ||= each.isUnderWay && error.maybeDone;
@@ -190,9 +197,47 @@ class Line {
         if (error.temporary)
             each.failure = error;
         if (isGroupFull(error))
-            this.fullGroups.set(each.entry.message.group, { until: now() + REFUSED_PAUSE / 2, refusal: error });
+            (this.fullGroups ??= new Map()).set(each.entry.message.group, { until: now() + REFUSED_PAUSE / 2, refusal: error });
         else if (error.temporary)
             this.failure = error;
+    }
+}
+class Batch {
+    constructor(line, tasks) {
+        this.line = line;
+        this.tasks = tasks;
+        this.queue = line.queue;
+        this.count = tasks.length;
+        this.characters = tasks.reduce((sum, each) => sum + each.entry.characters, 0);
+    }
+    get timeout() {
+        const left = this.tasks[this.tasks.length - 1].caller.since + this.line.common.calls.timeout - now();
+        return left > 0 ? left : LATE_TIMEOUT;
+    }
+    onTry() {
+        this.tasks = this.tasks.filter((each) => each.isUnderWay = this.line.isWorthATry(each));
+        return this.tasks.map((each) => each.entry.message);
+    }
+    onDoubt() {
+        for (const each of this.tasks)
+            each.maybeDone = true;
+    }
+    onFailure(error) {
+        for (const each of this.tasks)
+            this.line.noteFailure(each, error);
+    }
+    onSharedResults(results) {
+        this.tasks = this.tasks.filter((each, at) => {
+            const outcome = outcomeOf(this.queue, each.entry, results[at]), stays = !isReceipt(outcome) && !outcome.temporary;
+            if (stays)
+                this.line.noteFailure(each, outcome);
+            else
+                this.line.noteOutcome(each, outcome);
+            return stays;
+        });
+    }
+    sendRest() {
+        return this.tasks.length ? this.line.send(this.tasks) : undefined;
     }
 }
 export const isReceipt = (outcome) => "duplicate" in Object(outcome);
@@ -239,16 +284,15 @@ function unlessFailed(sent, later) {
         entry.outcome = outcome;
     return [];
 }
-function batchSize(entryAt) {
-    const keys = new Set();
-    let count = 0, characters = 0;
+function batchSize(entryAt, limit) {
+    let keys, count = 0, characters = 0;
     for (let entry; count < BATCH_TASKS && (entry = entryAt(count)); count++) {
         const key = entry.message.replace_key;
         characters += entry.characters;
-        if ((count > 0 && characters > BATCH_CHARACTERS) || (key && keys.has(key)))
+        if ((count > 0 && characters > limit) || (key && keys?.has(key)))
             break;
         if (key)
-            keys.add(key);
+            (keys ??= new Set()).add(key);
     }
     return count;
 }
@@ -257,11 +301,7 @@ function entryOf(task, requestId) {
     if (hasNewId)
         message.task_id = newId();
     message.request_id = hasNewId ? FIRST_REQUEST : requestId ?? newId();
-    let characters = TASK_CHARACTERS;
-    for (const value of Object.values(message))
-        if (value)
-            characters += (typeof value === "string" ? value : JSON.stringify(value)).length;
-    return { message, hasNewId, characters, outcome: undefined };
+    return { message, hasNewId, characters: charactersOf(message), outcome: undefined };
 }
 function outcomeOf(queue, { hasNewId }, { receipt, error } = {}) {
     if (!receipt)

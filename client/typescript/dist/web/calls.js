@@ -9,6 +9,7 @@ const LAST_TRY = 250;
 const WAIT_MOST = 60000;
 const SLOWEST_BYTES_PER_MILLISECOND = 8;
 const BODY_MOST = 12 << 20;
+const WAIT_IN_QUERY = /([?&]wait=)([\d.]+s)/;
 const WARN_AFTER = 1000, WARNINGS_APART = 10000;
 export class Calls {
     constructor(cluster, transport, timeout, logger, habits = {}) {
@@ -18,6 +19,7 @@ export class Calls {
         this.logger = logger;
         this.habits = habits;
         this.polledAt = -Infinity;
+        this.waits = 0;
         this.warnedAt = -Infinity;
         this.warnedOf = new Set();
         this.turns = { poll: new Turns(16), look: new Turns(16), change: new Turns(32), wait: new Turns(Infinity) };
@@ -31,7 +33,7 @@ export class Calls {
     }
     call(method, path, request, options = {}) {
         const kind = options.isPoll ? "poll" : method === "GET" || isWait(path) ? "look" : "change";
-        const answer = this.repeat(this.turns[waitOf(request) ? "wait" : kind], method, path, request, options);
+        const answer = this.repeat(this.turns[waitOf(path, request) ? "wait" : kind], method, path, request, options);
         return kind === "change" ? this.track(answer) : answer;
     }
     track(change) {
@@ -44,7 +46,7 @@ export class Calls {
         await Promise.allSettled(this.changes);
     }
     async repeat(turns, method, path, request, options) {
-        const { signal, timeout = this.timeout } = options, wait = waitOf(request);
+        const { signal, timeout = this.timeout } = options, wait = waitOf(path, request);
         let began = now(), body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
         const until = () => began + wait + timeout, unwatch = this.cluster.watch();
         const onDoubt = () => {
@@ -52,7 +54,7 @@ export class Calls {
             options.onDoubt?.();
         };
         try {
-            for (let pause = PAUSE_FIRST;; pause = Math.min(pause * 1.5, PAUSE_MOST)) {
+            for (const nextPause = pauses();;) {
                 let slowAt = Infinity;
                 try {
                     return await this.inTurn(turns, until(), options, async (queuedFor) => {
@@ -86,14 +88,19 @@ export class Calls {
                     }
                     if (now() >= slowAt)
                         patience *= 2;
-                    const delay = Math.max(jitter(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
-                    if (!error.temporary || now() + delay > began + wait + timeForRepeats(timeout))
+                    const delay = pauseAfter(error, nextPause()), isLast = now() + delay > began + wait + timeForRepeats(timeout);
+                    if (!error.temporary || options.endsWith?.(error) || isLast)
                         throw final(error, maybeDone, now() - began);
                     if (now() > began + wait + WARN_AFTER)
                         this.warn(error);
                     await sleep(delay, signal);
-                    if (wait)
-                        body = JSON.stringify({ ...request, wait: durationOf("wait", Math.max(0, began + wait - now())) });
+                    if (!wait)
+                        continue;
+                    const rest = durationOf("wait", Math.max(0, began + wait - now()));
+                    if (WAIT_IN_QUERY.test(path))
+                        path = path.replace(WAIT_IN_QUERY, (_, name) => name + rest);
+                    else
+                        body = JSON.stringify({ ...request, wait: rest });
                 }
             }
         }
@@ -159,6 +166,11 @@ export class Calls {
         this.logger.warn(`fila: calls have to wait: ${error.message}`);
     }
 }
+export function pauses() {
+    let count = 0;
+    return () => Math.min(PAUSE_FIRST * 1.5 ** count++, PAUSE_MOST);
+}
+export const pauseAfter = (error, pause) => Math.max(jitter(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
 function dropRequestIds(error, { identified = [] }) {
     if (!error.message.includes('"request_id" is no field') || !identified.some((part) => part.request_id))
         return false;
@@ -166,13 +178,13 @@ function dropRequestIds(error, { identified = [] }) {
         part.request_id = undefined;
     return true;
 }
-function waitOf(request) {
-    const asked = request?.wait;
+function waitOf(path, request) {
+    const asked = WAIT_IN_QUERY.exec(path)?.[2] ?? request?.wait;
     const wait = typeof asked === "string" ? millisecondsIn(asked) : (asked?.seconds ?? 0) * 1000 + (asked?.nanos ?? 0) / 1e6;
     return wait > 0 && wait <= WAIT_MOST ? wait : 0;
 }
-const isWait = (path) => path.includes(":wait");
-const listIn = (path) => /tasks:dequeue/.test(path) ? "tasks" : /tasks:(batch|ack|nack|extend)$/.test(path) ? "results" : undefined;
+const isWait = (path) => path.includes(":wait") || (path.startsWith("sets/") && WAIT_IN_QUERY.test(path));
+const listIn = (path) => /tasks:dequeue/.test(path) ? "tasks" : /tasks:(batch|ack|nack|extend|settle)$/.test(path) ? "results" : undefined;
 export const timeForRepeats = (timeout) => timeout - Math.min(timeout / 5, LAST_TRY);
 export function final(error, maybeDone, milliseconds) {
     const provesNothingDone = ["INVALID_ARGUMENT", "ALREADY_EXISTS", "UNIMPLEMENTED"].includes(error.code);

@@ -2,7 +2,6 @@ import { contentIn, decode, encode, exact, toUtf8 } from "./encoding.js";
 import { FilaError } from "./errors.js";
 import { isPlain, tagOf } from "./options.js";
 const CHECKPOINT_BYTES = 4 << 10;
-const CALL_TIMEOUT = 5000;
 const STAND_INS = { Date: "its toISOString()", Set: "an array", Map: "an array of its entries" };
 export function checkpointOf({ checkpoint, checkpoint_text: text }) {
     if (!text && !checkpoint)
@@ -52,9 +51,8 @@ export function encodeCheckpoint(value) {
     throw new FilaError(`the checkpoint has ${bytes} bytes; the limit is ${CHECKPOINT_BYTES}`, "INVALID_ARGUMENT", { reason: "CHECKPOINT_TOO_LARGE" });
 }
 export class Checkpoints {
-    constructor(calls, queue, leased, over) {
-        this.calls = calls;
-        this.queue = queue;
+    constructor(verdicts, leased, over) {
+        this.verdicts = verdicts;
         this.leased = leased;
         this.over = over;
         this.ended = Promise.resolve();
@@ -70,11 +68,11 @@ export class Checkpoints {
     }
     async send(text) {
         const { task_id, lease_token, lease_duration } = this.leased;
-        const request = { leases: [{ task_id, lease_token, checkpoint_text: text, checkpoint_number: ++this.sent }], lease_duration };
+        const leases = [{ task_id, lease_token, checkpoint_text: text, checkpoint_number: ++this.sent }];
         this.saved = undefined;
         for (;;) {
             try {
-                const { results: [{ status }] } = await this.calls.call("POST", `queues/${this.queue}/tasks:extend`, request, { timeout: CALL_TIMEOUT });
+                const [{ status }] = await this.verdicts.send({ verb: "extend", leases, options: { lease_duration } });
                 if (status !== "ACK_STATUS_OK")
                     throw new FilaError("the checkpoint was not saved, because the lease has ended", "FAILED_PRECONDITION", { reason: "LEASE_LOST" });
                 this.saved = text;

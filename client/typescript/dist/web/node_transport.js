@@ -9,6 +9,7 @@ import { after, inBackground } from "./timers.js";
 import { headersOf } from "./transport.js";
 const IDLE_SOCKETS_MOST = 48;
 const PROBE_CONNECT_MOST = 3000;
+const LONG_BODY = 16 << 10;
 const REFUSED_CERTIFICATE = /alert certificate (revoked|expired|required)/;
 export class NodeTransport {
     constructor(files) {
@@ -47,7 +48,7 @@ export class NodeTransport {
                         resolve({ status: response.statusCode ?? 0, text: Buffer.concat(parts).toString(), leader });
                     });
                 });
-                sent.end(request.body);
+                sent.end(request.body && request.body.length > LONG_BODY ? Buffer.from(request.body) : request.body);
             };
             start();
         });

@@ -11,7 +11,6 @@ import { checkedTask, listOf } from "./tasks.js";
 const HOOK_METHODS = ["aroundEnqueue", "aroundHandler"];
 export class Producer {
     constructor(urls, transport, habits, options) {
-        this.waits = 0;
         const { timeout = 30000, hooks = [], logger = console } = options;
         this.hooks = [...hooks];
         if (!this.hooks.every(isHook))

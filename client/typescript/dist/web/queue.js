@@ -1,15 +1,11 @@
-import { dateIn, durationOf, encode, exact, nameOf, wordIn } from "./encoding.js";
+import { dateIn, encode, exact, nameOf, wordIn } from "./encoding.js";
 import { hasReason, NotDone, TaskFailed } from "./errors.js";
 import { checked, limitArguments, oneOf } from "./options.js";
 import { lost, resultIn } from "./results.js";
 import { settingsIn, updateOf } from "./settings.js";
 import { copyOf, labelOf, listOf } from "./tasks.js";
-import { jitter, now, sleep } from "./timers.js";
 import { waitFor } from "./waits.js";
 const prepared = new WeakSet();
-const WAIT_MOST = 10000;
-const WAITS_MOST = 64;
-const POLL_FIRST = 20, POLL_MOST = 4000;
 const CALL_IDS = 1000;
 export class Queue {
     constructor(client, name, options) {
@@ -34,31 +30,26 @@ export class Queue {
         return { queue: this.name, payload: encode(data, this.format), options: copyOf(options) };
     }
     async wait(task, options) {
-        const id = this.idOf(task), client = this.client;
-        return waitFor(client.calls, `task ${id}`, options, async (until, signal) => {
-            for (let pause = POLL_FIRST;; pause = Math.min(2 * pause, POLL_MOST)) {
-                const places = Number(client.waits < WAITS_MOST), wait = places * Math.max(0, Math.min(until - now(), WAIT_MOST));
-                client.waits += places;
-                const answer = await client.calls.call("POST", `${this.path}/tasks:wait?payloads=text`, { task_id: id, wait: durationOf("timeout", wait) }, { signal, isPoll: !wait }).finally(() => client.waits -= places);
-                const end = wordIn(answer.end), why = answer.reason && `: ${answer.reason}`;
-                if (end === "done") {
-                    const { result, problem } = resultIn(answer, this.format, `client.queue("${this.name}"`);
-                    if (problem)
-                        throw lost(id, problem);
-                    return result;
-                }
-                if (end === "dead")
-                    throw new TaskFailed(`task ${id} failed for good${why}`, end);
-                if (answer.replaced_by)
-                    throw new TaskFailed(`task ${id} was replaced by task ${answer.replaced_by}`, "cancelled", answer.replaced_by);
-                if (end === "cancelled")
-                    throw new TaskFailed(`task ${id} was cancelled${why}`, end);
-                if (now() >= until)
-                    throw new NotDone(`task ${id} has not ended within ${options?.timeout} ms`);
-                if (!places)
-                    await sleep(Math.min(jitter(pause), until - now()), signal);
-            }
+        const id = this.idOf(task), { calls } = this.client;
+        const answer = await waitFor(calls, options, {
+            about: `task ${id}`,
+            ask: (wait, given) => calls.call("POST", `${this.path}/tasks:wait?payloads=text`, { task_id: id, wait }, given),
+            hasEnded: ({ end }) => ["done", "dead", "cancelled"].includes(wordIn(end)),
         });
+        const end = wordIn(answer.end), why = answer.reason && `: ${answer.reason}`;
+        if (end === "done") {
+            const { result, problem } = resultIn(answer, this.format, `client.queue("${this.name}"`);
+            if (problem)
+                throw lost(id, problem);
+            return result;
+        }
+        if (end === "dead")
+            throw new TaskFailed(`task ${id} failed for good${why}`, end);
+        if (answer.replaced_by)
+            throw new TaskFailed(`task ${id} was replaced by task ${answer.replaced_by}`, "cancelled", answer.replaced_by);
+        if (end === "cancelled")
+            throw new TaskFailed(`task ${id} was cancelled${why}`, end);
+        throw new NotDone(`task ${id} has not ended within ${options?.timeout} ms`);
     }
     async status(task) {
         const path = `${this.path}/statuses/-?payloads=text&task_id=${encodeURIComponent(this.idOf(task))}`;

@@ -5,6 +5,7 @@ import { newId } from "./ids.js";
 import { sharedCells } from "./keeper_messages.js";
 import { Settler } from "./settler.js";
 import { after, cancel } from "./timers.js";
+import { Verdicts } from "./verdicts.js";
 import { runHandler } from "./worker.js";
 const LEASE = 12 * 3600 * 1000;
 const RETRY = 24 * 3600 * 1000;
@@ -13,7 +14,8 @@ export async function runNext(calls, queue, handler) {
     if (!leased)
         return false;
     const { hooks, calls: { logger, warnOnce } } = queue["client"];
-    const attempt = new Attempt(leased, { queue: queue.name, format: queue.format, calls, logger, warnOnce, report: () => undefined });
+    const verdicts = new Verdicts(calls, queue.name);
+    const attempt = new Attempt(leased, { queue: queue.name, format: queue.format, verdicts, logger, warnOnce, report: () => undefined });
     const limit = millisecondsIn(leased.time_limit), errors = [];
     const expire = () => attempt.abort(new Error(`task ${attempt.id} has exceeded its time limit of ${limit / 1000} s`));
     const timer = limit ? after(limit, expire) : undefined;

@@ -5,9 +5,7 @@ import { aroundEnqueue } from "./hooks.js";
 import { checked, FLAG, limitArguments, oneOf, TIME } from "./options.js";
 import { lost, resultIn } from "./results.js";
 import { checkedTask, messageOf } from "./tasks.js";
-import { now, sleep } from "./timers.js";
 import { waitFor } from "./waits.js";
-const POLL_FIRST = 20, POLL_MOST = 1000;
 export class Sets {
     constructor(calls, hooks) {
         this.calls = calls;
@@ -36,19 +34,17 @@ export class Sets {
         return remove(this.calls, pathOf(set));
     }
     async wait(set, options) {
-        const path = pathOf(set), what = `set ${typeof set === "string" ? set : set.name}`;
-        return waitFor(this.calls, what, options, async (until, signal) => {
-            for (let pause = POLL_FIRST;; pause = Math.min(pause * 1.5, POLL_MOST)) {
-                const found = await this.ask("GET", path, undefined, { signal, isPoll: true });
-                if (found.state === "finished")
-                    return found;
-                if (found.state === "failed")
-                    throw new SetFailed(`${what} requires success, but ${found.failed} of its members failed`);
-                if (now() >= until)
-                    throw new NotDone(`${what} has not finished within ${options?.timeout} ms: it is ${found.state}, with ${found.pending} pending`);
-                await sleep(Math.min(pause, until - now()), signal);
-            }
+        const path = pathOf(set), about = `set ${typeof set === "string" ? set : set.name}`;
+        const found = await waitFor(this.calls, options, {
+            about,
+            ask: (wait, given) => this.ask("GET", `${path}?wait=${wait}`, undefined, given),
+            hasEnded: ({ state }) => state === "finished" || state === "failed",
         });
+        if (found.state === "finished")
+            return found;
+        if (found.state === "failed")
+            throw new SetFailed(`${about} requires success, but ${found.failed} of its members failed`);
+        throw new NotDone(`${about} has not finished within ${options?.timeout} ms: it is ${found.state}, with ${found.pending} pending`);
     }
     async *members(set, options) {
         const { state, format = "json" } = checked("sets.members", options, { state: oneOf("pending", "done", "dead", "cancelled", "failed"), format: oneOf("json", "text", "bytes") });

@@ -3,13 +3,9 @@ import { durationOf, forPeople } from "./encoding.js";
 import { NEXT_REFUSED } from "./keeper_messages.js";
 import { afterRefusal, TIDY_UP } from "./policy.js";
 import { after, cancel } from "./timers.js";
-export const CALL_LEASES = 1000;
-const ACK_CALLS = 2;
-const ACK_CHARACTERS = 512 << 10;
+import { CALL_LEASES, CALLS_MOST, Verdicts } from "./verdicts.js";
 const ACK_WAIT = 100;
-const OTHER_CALLS = 16;
 const UNSETTLED_MOST = 5000;
-const CALL_TIMEOUT = 5000;
 const REFUSED_DELAY = 10000;
 export function referenceTo(lease, progress) {
     return { task_id: lease.id, lease_token: lease.token, progress };
@@ -20,17 +16,15 @@ export class Settler {
         this.queue = queue;
         this.leases = leases;
         this.stopping = stopping;
-        this.acks = [];
-        this.others = [];
-        this.ackCalls = 0;
-        this.otherCalls = 0;
+        this.open = 0;
         this.returns = 0;
         this.waiters = [];
         this.unconfirmed = new Map();
         this.quickAcks = new Map();
         this.givenUp = new AbortController();
         stopping.addEventListener("abort", () => this.changed());
-        setMaxListeners(2 * (ACK_CALLS + OTHER_CALLS), this.givenUp.signal);
+        setMaxListeners(2 * CALLS_MOST, this.givenUp.signal);
+        this.verdicts = new Verdicts(calls, queue, this.givenUp.signal);
     }
     add(outcomes) {
         const unbegun = [];
@@ -48,14 +42,11 @@ export class Settler {
                 this.leases.delete(lease.token);
         }
         if (unbegun.length)
-            this.addReturn(() => this.giveBack(unbegun));
-        while (this.ackCalls < ACK_CALLS && this.acks.length)
-            void this.sendAcks();
-        while (this.otherCalls < OTHER_CALLS && this.others.length)
-            void this.sendOthers();
+            this.trackReturn(this.giveBack(unbegun));
+        this.verdicts.flush();
     }
     async room() {
-        while (!this.stopping.aborted && (this.returns || this.acks.length + this.others.length >= UNSETTLED_MOST))
+        while (!this.stopping.aborted && (this.returns || this.open >= UNSETTLED_MOST))
             await this.change();
     }
     get isLate() {
@@ -86,10 +77,10 @@ export class Settler {
             this.givenUp.abort();
         };
         const timer = after(patience, giveUp);
-        while (this.unconfirmed.size && (this.ackCalls || this.otherCalls))
+        while (this.unconfirmed.size && this.open)
             await this.change();
         const tidyUp = after(TIDY_UP, giveUp);
-        while (this.ackCalls || this.otherCalls)
+        while (this.open)
             await this.change();
         cancel(timer);
         cancel(tidyUp);
@@ -101,10 +92,10 @@ export class Settler {
     addSuccess(lease, outcome) {
         this.unconfirmed.set(lease, "done");
         if (outcome.next.length)
-            return void this.others.push(() => this.complete(lease, outcome));
-        this.acks.push({ lease, result: outcome.result });
+            return this.track(this.complete(lease, outcome));
         if (outcome.quickGroup !== undefined)
             this.quickAcks.set(lease, outcome.quickGroup);
+        this.track(this.update([lease], { verb: "ack", leases: [{ ...referenceTo(lease), ...outcome.result }] }));
     }
     addFailure(lease, { nack, progress, unbegun }) {
         if (lease)
@@ -116,13 +107,20 @@ export class Settler {
             await this.giveBack(waiting);
         };
         if (nack.whole_group)
-            this.addReturn(send);
+            this.trackReturn(send());
         else
-            this.others.push(send);
+            this.track(send());
     }
-    addReturn(send) {
+    trackReturn(sending) {
         this.returns++;
-        this.others.push(() => send().finally(() => this.returns--));
+        this.track(sending.finally(() => this.returns--));
+    }
+    track(sending) {
+        this.open++;
+        void sending.then(() => {
+            this.open--;
+            this.changed();
+        });
     }
     change() {
         return new Promise((resolve) => this.waiters.push(resolve));
@@ -131,41 +129,22 @@ export class Settler {
         for (const wake of this.waiters.splice(0))
             wake();
     }
-    async sendAcks() {
-        this.ackCalls++;
-        while (this.acks.length) {
-            let count = 0;
-            for (let size = 0; count < Math.min(this.acks.length, CALL_LEASES) && size < ACK_CHARACTERS; count++) {
-                size += Object.values(this.acks[count].result)[0].length;
-            }
-            const batch = this.acks.splice(0, count);
-            await this.update("ack", batch.map((each) => each.lease), { leases: batch.map((each) => ({ ...referenceTo(each.lease), ...each.result })) });
-            this.changed();
-        }
-        this.ackCalls--;
-    }
-    async sendOthers() {
-        this.otherCalls++;
-        for (let send; (send = this.others.shift()); this.changed())
-            await send();
-        this.otherCalls--;
-    }
     async giveBack(leases) {
         for (let first = 0; first < leases.length; first += CALL_LEASES) {
             const part = leases.slice(first, first + CALL_LEASES);
-            await this.update("nack", part, { leases: part.map((lease) => referenceTo(lease)), not_begun: true });
+            await this.update(part, { verb: "nack", leases: part.map((lease) => referenceTo(lease)), options: { not_begun: true } });
         }
     }
     async nack(lease, nack, progress) {
-        const [result] = await this.update("nack", [lease], { ...nack, leases: [referenceTo(lease, progress)] });
+        const [result] = await this.update([lease], { verb: "nack", leases: [referenceTo(lease, progress)], options: nack });
         if (result?.dead)
             this.calls.logger.error(`fila: task ${lease.id} failed for good, and is now a dead letter`);
     }
     async complete(lease, { result, next, progress }) {
-        const request = { lease: { ...referenceTo(lease), ...result }, follow_ups: next };
+        const verdict = { verb: "complete", leases: [{ ...referenceTo(lease), ...result }], options: { follow_ups: next } };
         for (;;) {
             try {
-                return this.ended([lease], [await this.call("complete", request)]);
+                return this.ended([lease], await this.verdicts.send(verdict));
             }
             catch (caught) {
                 if (this.givenUp.signal.aborted)
@@ -184,11 +163,11 @@ export class Settler {
             }
         }
     }
-    async update(verb, leases, request) {
+    async update(leases, verdict) {
         let results = [];
         for (;;) {
             try {
-                ({ results } = await this.call(verb, request));
+                results = await this.verdicts.send(verdict);
                 break;
             }
             catch (error) {
@@ -197,7 +176,8 @@ export class Settler {
                 const { message, temporary } = error;
                 if (temporary)
                     continue;
-                this.calls.logger.error(`fila: ${leases.length} tasks of queue ${this.queue} stay leased: ${message}`);
+                const which = leases.length === 1 ? `task ${leases[0].id} of queue ${this.queue} stays` : `${leases.length} tasks of queue ${this.queue} stay`;
+                this.calls.logger.error(`fila: ${which} leased: ${message}`);
                 break;
             }
         }
@@ -213,8 +193,5 @@ export class Settler {
                 return;
             this.calls.logger.warn(`fila: the lease of task ${lease.id} had ended; unless it was cancelled, another worker may get it`);
         });
-    }
-    call(verb, request) {
-        return this.calls.call("POST", `queues/${this.queue}/tasks:${verb}`, request, { timeout: CALL_TIMEOUT, signal: this.givenUp.signal });
     }
 }

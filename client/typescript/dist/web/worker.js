@@ -13,6 +13,7 @@ import { stopPatience } from "./policy.js";
 import { Reserve } from "./reserve.js";
 import { SlowGroup } from "./slow_group.js";
 import { after, cancel, clock, now } from "./timers.js";
+import { Verdicts } from "./verdicts.js";
 const SLICE = 5;
 const BLOCKING = 100;
 const LAST_CHANCE = 1000;
@@ -55,7 +56,7 @@ export class Worker {
         this.slowGroup = new SlowGroup(concurrency);
         const { logger, warnOnce, timeout } = client.calls;
         this.surroundings = {
-            queue: name, format, calls: client.calls, logger, warnOnce, backoff,
+            queue: name, format, verdicts: new Verdicts(client.calls, name), logger, warnOnce, backoff,
             report: (token, progress) => this.send({ kind: "progress", token, progress }),
         };
         this.done = new Promise((resolve, reject) => this.end = () => {
