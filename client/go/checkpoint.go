@@ -34,21 +34,21 @@ func (d *Delivery) SaveCheckpoint(ctx context.Context, checkpoint []byte) error 
 func (r *run) saver(lease context.Context, task *filapb.LeasedTask, refused *atomic.Bool) func(context.Context, []byte) error {
 	var number atomic.Uint64
 	return func(ctx context.Context, checkpoint []byte) error {
-		request := r.extension(task.LeaseDuration.AsDuration(), leaseOf(task))
-		request.Leases[0].Checkpoint, request.Leases[0].CheckpointNumber = checkpoint, number.Add(1)
-		response, err := r.api.ExtendLease(ctx, request, settling)
-		for temporary(err) && ctx.Err() == nil && lease.Err() == nil {
-			response, err = r.api.ExtendLease(ctx, request, settling)
+		request, saving := r.extension(task.LeaseDuration.AsDuration()), leaseOf(task)
+		saving.Checkpoint, saving.CheckpointNumber = checkpoint, number.Add(1)
+		got := r.settler.settle(ctx, checkpointOf(request, saving))
+		for temporary(got.err) && ctx.Err() == nil && lease.Err() == nil {
+			got = r.settler.settle(ctx, checkpointOf(request, saving))
 		}
-		if err != nil && lease.Err() != nil {
+		if got.err != nil && lease.Err() != nil {
 			refused.Store(true)
 		}
 		switch {
-		case err != nil && ctx.Err() != nil:
+		case got.err != nil && ctx.Err() != nil:
 			return context.Cause(ctx)
-		case err != nil:
-			return err
-		case response.Results[0].Status != filapb.AckStatus_ACK_STATUS_OK:
+		case got.err != nil:
+			return got.err
+		case got.status != filapb.AckStatus_ACK_STATUS_OK:
 			refused.Store(true)
 			return ErrLeaseLost
 		}

@@ -53,7 +53,7 @@ type Config struct {
 type Client struct {
 	conn       *conn
 	api        filapb.QueueServiceClient
-	waits      chan struct{} // one element per open WaitTask
+	waits      chan struct{} // one element per call that waits for a task or set
 	batchBytes atomic.Int64  // the most that the next EnqueueBatch call may have
 	hooks      []Hook
 }

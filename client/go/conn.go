@@ -12,6 +12,7 @@ import (
 
 	"fila.example/fila/filapb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -46,6 +47,9 @@ type tryFor struct {
 	grpc.EmptyCallOption
 	time.Duration
 }
+
+// untilRefused is a call option that makes RESOURCE_EXHAUSTED end the call, so that it does not wait for room.
+type untilRefused struct{ grpc.EmptyCallOption }
 
 // heldBy is a call option whose function runs before each attempt, once there is a node to call. It can block until ctx ends.
 type heldBy struct {
@@ -82,7 +86,7 @@ func (c *conn) Invoke(ctx context.Context, method string, request, response any,
 		if c.cluster.open.Err() != nil { // the client was closed
 			failure.retry = false
 		}
-		if !failure.retry {
+		if !failure.retry || failure.Code == codes.ResourceExhausted && slices.Contains(options, grpc.CallOption(untilRefused{})) {
 			return failure
 		}
 		if time.Since(began) > wait+silenceMax {
@@ -92,7 +96,7 @@ func (c *conn) Invoke(ctx context.Context, method string, request, response any,
 			failure.gaveUp = context.DeadlineExceeded
 			return failure
 		}
-		if err := sleep(ctx, max(jitter(pause), min(failure.RetryAfter, retryAfterMax))); err != nil {
+		if err := sleep(ctx, pauseAfter(failure, pause)); err != nil {
 			failure.gaveUp = err
 			return failure
 		}
@@ -254,6 +258,11 @@ func missingIDs(request proto.Message) []*string {
 
 // jitter returns between half of the pause and all of it.
 func jitter(pause time.Duration) time.Duration { return pause/2 + random.N(pause/2) }
+
+// pauseAfter returns how long to wait before the next attempt.
+func pauseAfter(failure *Error, pause time.Duration) time.Duration {
+	return max(jitter(pause), min(failure.RetryAfter, retryAfterMax))
+}
 
 // sleep returns early with an error if ctx ends, and at once if the pause would leave no time for an attempt.
 func sleep(ctx context.Context, pause time.Duration) error {

@@ -140,8 +140,8 @@ func receiptOf(message *filapb.Receipt, madeID string) Receipt {
 	return receipt
 }
 
-// Enqueue adds a task. An empty queue name means "default". Concurrent calls for one queue share requests, so many
-// goroutines are much faster than one.
+// Enqueue adds a task. An empty queue name means "default". Concurrent calls share requests, so many goroutines are
+// much faster than one.
 func (c *Client) Enqueue(ctx context.Context, queue string, task Task) (Receipt, error) {
 	var response *filapb.EnqueueResponse
 	var request requestID

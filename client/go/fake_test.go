@@ -30,6 +30,7 @@ import (
 type node struct {
 	filapb.UnimplementedQueueServiceServer
 	filapb.UnimplementedAdminServiceServer
+	filapb.UnimplementedSetServiceServer
 	address string
 	health  *health.Server
 	server  *grpc.Server
@@ -75,6 +76,7 @@ func newNode(listener net.Listener) *node {
 	n.server = grpc.NewServer(grpc.UnaryInterceptor(n.intercept))
 	filapb.RegisterQueueServiceServer(n.server, n)
 	filapb.RegisterAdminServiceServer(n.server, n)
+	filapb.RegisterSetServiceServer(n.server, n)
 	grpc_health_v1.RegisterHealthServer(n.server, n.health)
 	n.health.SetServingStatus("fila.leader", grpc_health_v1.HealthCheckResponse_SERVING)
 	go n.server.Serve(listener)
@@ -347,6 +349,48 @@ func (n *node) ExtendLease(_ context.Context, request *filapb.ExtendLeaseRequest
 		response.Results = append(response.Results, &filapb.ExtendLeaseResult{Status: outcome})
 	}
 	return response, nil
+}
+
+// Settle passes each part through the function before, as a call of its own.
+func (n *node) Settle(ctx context.Context, request *filapb.SettleRequest) (*filapb.SettleResponse, error) {
+	response := &filapb.SettleResponse{}
+	for _, part := range request.Parts {
+		var err error
+		result := &filapb.SettleResult{}
+		switch verdict := part.Verdict.(type) {
+		case *filapb.SettlePart_Ack:
+			result.Result = &filapb.SettleResult_Ack{Ack: asPart(ctx, n, "Ack", n.Ack, verdict.Ack, &err)}
+		case *filapb.SettlePart_Nack:
+			result.Result = &filapb.SettleResult_Nack{Nack: asPart(ctx, n, "Nack", n.Nack, verdict.Nack, &err)}
+		case *filapb.SettlePart_Extend:
+			result.Result = &filapb.SettleResult_Extend{Extend: asPart(ctx, n, "ExtendLease", n.ExtendLease, verdict.Extend, &err)}
+		case *filapb.SettlePart_Complete:
+			result.Result = &filapb.SettleResult_Complete{Complete: asPart(ctx, n, "CompleteAndEnqueue", n.CompleteAndEnqueue, verdict.Complete, &err)}
+		}
+		if err != nil {
+			result.Result = &filapb.SettleResult_Error{Error: status.Convert(err).Proto()}
+		}
+		response.Results = append(response.Results, result)
+	}
+	return response, nil
+}
+
+func asPart[Request, Response any](ctx context.Context, n *node, method string, call func(context.Context, Request) (Response, error), request Request, err *error) (response Response) {
+	n.mutex.Lock()
+	before := n.before
+	n.mutex.Unlock()
+	if before != nil {
+		*err = before(method, request)
+	}
+	if *err == nil {
+		response, *err = call(ctx, request)
+	}
+	return response
+}
+
+// GetSet never waits, and its sets never finish.
+func (n *node) GetSet(_ context.Context, request *filapb.GetSetRequest) (*filapb.GetSetResponse, error) {
+	return &filapb.GetSetResponse{Set: &filapb.TaskSet{Name: request.Name, State: filapb.SetState_SET_STATE_OPEN}}, nil
 }
 
 func (n *node) WaitTask(ctx context.Context, request *filapb.WaitTaskRequest) (*filapb.WaitTaskResponse, error) {

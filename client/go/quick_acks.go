@@ -40,7 +40,7 @@ func (q *quickAcks) answered(task *filapb.LeasedTask) {
 }
 
 // await returns when a dequeue can ask for the places that were free before the call.
-func (q *quickAcks) await(ctx context.Context, acks *acker) {
+func (q *quickAcks) await(ctx context.Context, acks *settler) {
 	q.mutex.Lock()
 	if !q.rule.decide(time.Now()) {
 		q.mutex.Unlock()

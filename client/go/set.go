@@ -13,11 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
-const (
-	setsOfPage = 1000
-	setPollMin = 20 * time.Millisecond
-	setPollMax = time.Second
-)
+const setsOfPage = 1000
 
 // Set is a set of tasks to open. Tasks join it with Task.Set. When it is closed and its last member has ended, its
 // follow-up task is added exactly once.
@@ -164,20 +160,21 @@ func (c *Client) DeleteSet(ctx context.Context, name string) error {
 // WaitSet waits until a set has finished, even if members have failed. If it requires success, the error is
 // ErrSetFailed instead. It has no time limit but that of ctx.
 func (c *Client) WaitSet(ctx context.Context, name string) (SetStatus, error) {
-	for pause := setPollMin; ; pause = min(pause*3/2, setPollMax) {
-		set, err := c.GetSet(ctx, name)
-		if set.State == SetFailed {
-			return set, fmt.Errorf("fila: set %s: %w", set.Name, ErrSetFailed)
+	var set SetStatus
+	err := c.awaitEnd(ctx, func(wait *durationpb.Duration) (ended bool, err error) {
+		response, err := c.conn.sets().GetSet(ctx, &filapb.GetSetRequest{Name: name, Wait: wait})
+		if !temporary(err) {
+			set = statusOf(response.GetSet())
 		}
-		if set.State == SetFinished || err != nil && !temporary(err) {
-			return set, err
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return set, ctx.Err()
-		}
+		return set.State == SetFinished || set.State == SetFailed, err
+	})
+	switch {
+	case temporary(err): // only the end of ctx stops the repeats
+		return set, ctx.Err()
+	case set.State == SetFailed:
+		return set, fmt.Errorf("fila: set %s: %w", set.Name, ErrSetFailed)
 	}
+	return set, err
 }
 
 // FinishedSet returns the set whose follow-up task this is. For other tasks, ok is false.

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"fila.example/fila"
 	"fila.example/fila/filapb"
@@ -16,6 +17,25 @@ func TestAHandlerCanReportWithoutAWorker(t *testing.T) {
 	task.Progress(1, 2, "half")
 	if set, ok := task.FinishedSet(); ok {
 		t.Errorf("a plain task follows %v", set)
+	}
+}
+
+func TestAWaitForASetAsksTheNodeToWaitAndDoesNotSpin(t *testing.T) {
+	node := startNode(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	began := time.Now()
+	node.on(func(_ string, request any) error {
+		if get, ok := request.(*filapb.GetSetRequest); ok && get.Wait.AsDuration() == 0 {
+			t.Error("it polls")
+		}
+		if node.count("GetSet") == 14 {
+			cancel()
+		}
+		return nil
+	}, nil)
+	set, err := dial(t, fila.Config{}, node).WaitSet(ctx, "album")
+	if took := time.Since(began); err != context.Canceled || set.State != fila.SetOpen || took < 300*time.Millisecond {
+		t.Errorf("%+v, %v, after %v", set, err, took)
 	}
 }
 

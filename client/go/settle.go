@@ -11,7 +11,6 @@ import (
 	"fila.example/fila/filapb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
@@ -98,42 +97,44 @@ func (r *run) behindLateAcks() heldBy {
 
 // finish acknowledges a task that is done, and adds the tasks that follow it.
 func (r *run) finish(ctx context.Context, task attempt, lease *filapb.LeaseRef, followUps []*filapb.EnqueueRequest) error {
-	call := func(context.Context) (filapb.AckStatus, error) { return r.acker.ack(lease) }
+	send := func() answer { return r.settler.settle(r.givenUp, ackOf(r.Queue, lease)) }
 	if len(followUps) > 0 {
 		request := &filapb.CompleteAndEnqueueRequest{Queue: r.Queue, Lease: lease, FollowUps: followUps}
-		if size := proto.Size(request); size > requestBytesMax {
-			return &Error{Code: codes.InvalidArgument, Message: fmt.Sprintf("they have %d bytes, too many for one call", size)}
-		}
-		call = func(ctx context.Context) (filapb.AckStatus, error) {
-			response, err := r.api.CompleteAndEnqueue(ctx, request, settling)
-			if r.dropInvalidTraces(err, request) {
-				response, err = r.api.CompleteAndEnqueue(ctx, request, settling)
-			}
-			return response.GetStatus(), err
-		}
+		send = func() answer { return r.complete(request) }
 	}
-	outcome, err := settle(ctx, r, call)
-	if err == nil {
-		r.checkLease(task, outcome)
+	got := r.insist(ctx, send)
+	if got.err == nil {
+		r.checkLease(task, got.status)
 	}
-	return err
+	return got.err
+}
+
+func (r *run) complete(request *filapb.CompleteAndEnqueueRequest) answer {
+	completion := completionOf(request)
+	if completion.bytes > requestBytesMax {
+		message := fmt.Sprintf("they have %d bytes, too many for one call", completion.bytes)
+		return answer{err: &Error{Code: codes.InvalidArgument, Message: message}}
+	}
+	got := r.settler.settle(r.givenUp, completion)
+	if r.dropInvalidTraces(got.err, request) {
+		return r.settler.settle(r.givenUp, completionOf(request))
+	}
+	return got
 }
 
 // nack returns a task to its queue. The request says how.
 func (r *run) nack(ctx context.Context, task attempt, request *filapb.NackRequest) {
-	request.Queue, request.Leases = r.Queue, []*filapb.LeaseRef{leaseOf(task.LeasedTask)}
-	request.Leases[0].Progress = task.reports.last.Load()
-	response, err := settle(ctx, r, func(ctx context.Context) (*filapb.NackResponse, error) {
-		return r.api.Nack(ctx, request, settling)
-	})
+	lease := leaseOf(task.LeasedTask)
+	request.Queue, lease.Progress = r.Queue, task.reports.last.Load()
+	got := r.insist(ctx, func() answer { return r.settler.settle(r.givenUp, nackOf(request, lease)) })
 	logger := r.logger.With("task", task.TaskId, "attempt", task.Attempt, "reason", request.Reason)
 	switch {
-	case err != nil:
-		logger.Warn("fila: a failed task stays leased until its lease expires", "error", err)
-	case response.Results[0].Dead:
+	case got.err != nil:
+		logger.Warn("fila: a failed task stays leased until its lease expires", "error", got.err)
+	case got.dead:
 		logger.Error("fila: a task failed for good and is now a dead letter")
 	default:
-		r.checkLease(task, response.Results[0].Status)
+		r.checkLease(task, got.status)
 		if request.Snooze {
 			logger.Debug("fila: a task was snoozed", "delay", request.Delay.AsDuration())
 		} else if request.Delay != nil {
@@ -144,13 +145,13 @@ func (r *run) nack(ctx context.Context, task attempt, request *filapb.NackReques
 	}
 }
 
-// settle repeats a call that settles a task, until a node answers or the stopped worker gives up. It waits for room in a
-// queue only while the worker runs and has the lease.
-func settle[Response any](lease context.Context, r *run, call func(context.Context) (Response, error)) (Response, error) {
+// insist repeats a verdict until a node answers or the stopped worker gives up. It waits for room in a queue only while
+// the worker runs and has the lease.
+func (r *run) insist(lease context.Context, send func() answer) answer {
 	for {
-		response, err := call(r.givenUp)
-		if err == nil || r.givenUp.Err() != nil || afterRefusal(err, lease.Err() != nil || r.stop.Err() != nil) != repeatCall {
-			return response, err
+		got := send()
+		if got.err == nil || r.givenUp.Err() != nil || afterRefusal(got.err, lease.Err() != nil || r.stop.Err() != nil) != repeatCall {
+			return got
 		}
 	}
 }

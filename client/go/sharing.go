@@ -1,28 +1,38 @@
 package fila
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"fila.example/fila/filapb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 )
 
 const (
 	sharedBytesMax = 128 << 10
+	// Larger tasks share requests only within their queue, so that a flood of them slows no other queue down.
+	acrossBytesMax = 4 << 10
 	// A batch waits this long for each task ahead, within these counts. Many callers need longer to come back.
 	gatherOfTask       = 250 * time.Microsecond
 	aheadMin, aheadMax = 16, 100
 )
 
-// sharing lets concurrent enqueues for one queue share a request. Python's _sharing.py has the same rules.
+var (
+	tasksField = (*filapb.EnqueueBatchRequest)(nil).ProtoReflect().Descriptor().Fields().ByName("tasks").Number()
+	queueField = (*filapb.NewTask)(nil).ProtoReflect().Descriptor().Fields().ByName("queue").Number()
+)
+
+// sharing lets concurrent enqueues share a request, also for different queues. Python's _sharing.py has the same rules.
 //
 // While two tasks or more are on their way, further ones gather in a batch. It leaves when the others are answered, when it
 // is full, or after a few milliseconds. So one or two callers never wait, and a distant cluster costs no second round trip.
@@ -32,13 +42,13 @@ type sharing struct {
 	conn   *conn
 	gather time.Duration    // gatherOfTask, except in tests
 	mutex  sync.Mutex       // guards the lines and their batches
-	lines  map[string]*line // by queue, while it has tasks
+	lines  map[string]*line // by name, while they have tasks
 }
 
 type line struct {
-	queue string
-	sent  []*sharedBatch // and not answered, oldest first
-	next  *sharedBatch   // nil if nobody waits
+	name string         // ownQueues for the small tasks of all queues, or the queue of large ones
+	sent []*sharedBatch // and not answered, oldest first
+	next *sharedBatch   // nil if nobody waits
 }
 
 // sharedBatch belongs to none of its callers, so it goes on until the last one has left.
@@ -54,7 +64,8 @@ type sharedBatch struct {
 }
 
 type member struct {
-	encoded []byte // a batch with only its task. Such encodings can be joined, and outlive the caller's payload
+	queue   string
+	encoded []byte // its task. This outlives the caller's payload
 	receipt *filapb.Receipt
 }
 
@@ -65,13 +76,13 @@ func (s *sharing) attempt(ctx context.Context, request, response any, size int, 
 	if answer == nil || !fitsInBatch(enqueue, size) || hasOwnSettings(ctx, options) || ctx.Err() != nil {
 		return alone()
 	}
-	encoded, err := proto.Marshal(&filapb.EnqueueBatchRequest{Tasks: []*filapb.NewTask{enqueue.Task}})
+	encoded, err := proto.Marshal(enqueue.Task)
 	if err != nil {
 		return alone()
 	}
-	own := &member{encoded: encoded}
+	own := &member{queue: enqueue.Queue, encoded: encoded}
 	deadline, _ := ctx.Deadline()
-	line, batch, isAlone := s.join(enqueue.Queue, own, size, deadline)
+	line, batch, isAlone := s.join(own, size, deadline)
 	if isAlone {
 		failure := alone()
 		s.release(line, batch, failure)
@@ -96,7 +107,8 @@ func (s *sharing) attempt(ctx context.Context, request, response any, size int, 
 }
 
 func fitsInBatch(request *filapb.EnqueueRequest, size int) bool {
-	return request.GetTask() != nil && !request.TemporaryQueue && request.Queue != ownQueues && size <= uploadBytesMin
+	return request.GetTask() != nil && request.Task.Queue == "" && !request.TemporaryQueue && size <= uploadBytesMin &&
+		request.Queue != ownQueues && utf8.ValidString(request.Queue)
 }
 
 // hasOwnSettings reports whether a call has metadata, or other options than the one that every stub adds.
@@ -106,12 +118,16 @@ func hasOwnSettings(ctx context.Context, options []grpc.CallOption) bool {
 }
 
 // join adds a task to the next batch. If it need not wait and has no company, its caller sends it, and calls release.
-func (s *sharing) join(queue string, own *member, size int, deadline time.Time) (l *line, batch *sharedBatch, isAlone bool) {
+func (s *sharing) join(own *member, size int, deadline time.Time) (l *line, batch *sharedBatch, isAlone bool) {
+	name := ownQueues
+	if size > acrossBytesMax {
+		name = own.queue
+	}
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	if l = s.lines[queue]; l == nil {
-		l = &line{queue: queue}
-		s.lines[queue] = l
+	if l = s.lines[name]; l == nil {
+		l = &line{name: name}
+		s.lines[name] = l
 	}
 	if l.next == nil {
 		l.next = &sharedBatch{ended: make(chan struct{})}
@@ -162,12 +178,7 @@ func (s *sharing) sendNext(l *line) {
 	batch.cancel = cancel
 	go func() {
 		defer cancel()
-		request, response := &filapb.EnqueueBatchRequest{Queue: l.queue}, &filapb.EnqueueBatchResponse{}
-		tasks := make([]byte, 0, batch.bytes)
-		for _, each := range members {
-			tasks = append(tasks, each.encoded...)
-		}
-		request.ProtoReflect().SetUnknown(tasks)
+		request, response := requestOf(members, batch.bytes), &filapb.EnqueueBatchResponse{}
 		batch.failure = s.conn.attempt(ctx, quickLane, 0, batch.bytes, filapb.QueueService_EnqueueBatch_FullMethodName, request, response, nil)
 		for i, result := range response.Results {
 			members[i].receipt = result.GetReceipt()
@@ -177,6 +188,26 @@ func (s *sharing) sendNext(l *line) {
 		yieldWhileChanging(func() int { return s.waiting(l) }) // those that were just woken add their next tasks
 		s.release(l, batch, batch.failure)
 	}()
+}
+
+// requestOf can reorder the members. Their results come in the new order.
+func requestOf(members []*member, bytes int) *filapb.EnqueueBatchRequest {
+	request := &filapb.EnqueueBatchRequest{Queue: members[0].queue}
+	if slices.ContainsFunc(members, func(each *member) bool { return each.queue != request.Queue }) {
+		request.Queue = ownQueues
+		// Queue by queue, which costs a node the least.
+		slices.SortStableFunc(members, func(one, other *member) int { return cmp.Compare(one.queue, other.queue) })
+	}
+	tasks := make([]byte, 0, bytes)
+	for _, each := range members {
+		task := each.encoded
+		if request.Queue == ownQueues {
+			task = protowire.AppendString(protowire.AppendTag(task, queueField, protowire.BytesType), cmp.Or(each.queue, "default"))
+		}
+		tasks = protowire.AppendBytes(protowire.AppendTag(tasks, tasksField, protowire.BytesType), task)
+	}
+	request.ProtoReflect().SetUnknown(tasks)
+	return request
 }
 
 func (s *sharing) waiting(l *line) int {
@@ -204,7 +235,7 @@ func (s *sharing) release(l *line, batch *sharedBatch, failure *Error) {
 		s.sendNext(l)
 	}
 	if len(l.sent) == 0 {
-		delete(s.lines, l.queue)
+		delete(s.lines, l.name)
 	}
 }
 

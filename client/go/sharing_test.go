@@ -47,15 +47,19 @@ func startJam(t *testing.T, after func(string, any) error) jam {
 
 // join returns once the task waits.
 func (j jam) join(ctx context.Context, task fila.Task) <-chan error {
-	before, ended := j.client.Gathered("mail"), make(chan error, 1)
+	return j.joinFor(ctx, "mail", task)
+}
+
+func (j jam) joinFor(ctx context.Context, queue string, task fila.Task) <-chan error {
+	before, ended := j.client.Gathered(), make(chan error, 1)
 	go func() {
-		receipt, err := j.client.Enqueue(ctx, "mail", task)
+		receipt, err := j.client.Enqueue(ctx, queue, task)
 		if err == nil && receipt.TaskID != task.ID {
 			err = errors.New("it got the receipt of " + receipt.TaskID)
 		}
 		ended <- err
 	}()
-	for j.client.Gathered("mail") == before {
+	for j.client.Gathered() == before {
 		if runtime.Gosched(); len(ended) > 0 {
 			j.t.Fatalf("%s did not wait", task.ID)
 		}
@@ -81,6 +85,25 @@ func TestARefusedTaskInASharedRequestFailsAlone(t *testing.T) {
 	if err := receive(t, refused); !errors.Is(err, fila.ErrTaskIDConflict) || j.count("EnqueueBatch") != 1 || j.count("Enqueue") != 3 {
 		t.Errorf("%v, after %d batches and %d single calls", err, j.count("EnqueueBatch"), j.count("Enqueue"))
 	}
+}
+
+func TestDifferentQueuesShareARequest(t *testing.T) {
+	j := startJam(t, nil)
+	j.refuse = map[string][]error{"refused": {status.Error(codes.AlreadyExists, "tasks[1]")}}
+	z, refused := j.joinFor(t.Context(), "zoo", fila.Task{ID: "z"}), j.joinFor(t.Context(), "post", fila.Task{ID: "refused"})
+	d, a := j.joinFor(t.Context(), "", fila.Task{ID: "d"}), j.joinFor(t.Context(), "art", fila.Task{ID: "a"})
+	succeeds(t)(j.client.Enqueue(t.Context(), "films", fila.Task{Payload: make([]byte, 5000)})) // it takes no part
+	if _, err := j.client.Enqueue(t.Context(), "\xff", fila.Task{}); status.Code(err) != codes.InvalidArgument {
+		t.Error(err)
+	}
+	j.open()
+	j.expectSuccess(z, d, a)
+	if err := receive(t, refused); !errors.Is(err, fila.ErrTaskIDConflict) || j.count("EnqueueBatch") != 1 || j.count("Enqueue") != 4 {
+		t.Errorf("%v, after %d batches and %d single calls", err, j.count("EnqueueBatch"), j.count("Enqueue"))
+	}
+	j.until(t, "each is in its queue", func() bool {
+		return j.find("zoo", "z") != nil && j.find("default", "d") != nil && j.find("art", "a") != nil
+	})
 }
 
 func TestATaskThatCannotBeEncodedFailsAlone(t *testing.T) {

@@ -16,6 +16,7 @@ const (
 	// A node allows 8,192 open calls from one address by default. More waits than these take turns, with shorter calls.
 	waitsMax          = 4000
 	waitOfCrowdedCall = 2 * time.Second
+	waitPauseMin      = time.Millisecond // after an early answer
 )
 
 // How a task can end without being done. Wait returns them.
@@ -52,8 +53,34 @@ func incomplete(taskID, problem string) error {
 // has no time limit but that of ctx. It works until 10 minutes after the task has ended. With the permission status, it
 // also finds the task in its queue's history.
 func (c *Client) Wait(ctx context.Context, queue, taskID string) ([]byte, error) {
-	for {
-		response, err := c.waitOnce(ctx, queue, taskID)
+	var response *filapb.WaitTaskResponse
+	err := c.awaitEnd(ctx, func(wait *durationpb.Duration) (ended bool, err error) {
+		response, err = c.api.WaitTask(ctx, &filapb.WaitTaskRequest{Queue: queue, TaskId: taskID, Wait: wait})
+		return response.GetEnd() != filapb.TaskEnd_TASK_END_UNSPECIFIED, err
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case response.End == filapb.TaskEnd_TASK_END_DONE:
+		return response.Result, incomplete(taskID, response.ResultProblem)
+	case response.End == filapb.TaskEnd_TASK_END_DEAD:
+		return nil, fmt.Errorf("fila: task %s: %w: %s", taskID, ErrDead, response.Reason)
+	case response.ReplacedBy != "":
+		return nil, &ReplacedError{TaskID: taskID, ReplacedBy: response.ReplacedBy}
+	case response.Reason != "":
+		return nil, fmt.Errorf("fila: task %s: %w: %s", taskID, ErrCancelled, response.Reason)
+	}
+	return nil, fmt.Errorf("fila: task %s: %w", taskID, ErrCancelled)
+}
+
+// question makes one call that asks whether a task or set has ended, and lets the node wait for that.
+type question func(wait *durationpb.Duration) (ended bool, err error)
+
+// awaitEnd asks until there is an end or an error that does not pass, or until ctx ends.
+func (c *Client) awaitEnd(ctx context.Context, ask question) error {
+	for pause := waitPauseMin; ; pause = min(pause*3/2, pauseMax) {
+		began := time.Now()
+		ended, err := c.askInTurn(ctx, ask)
 		if failure, ok := errors.AsType[*Error](err); ok && failure.retry {
 			if sleep(ctx, retryAfterMax) == nil {
 				continue
@@ -61,38 +88,27 @@ func (c *Client) Wait(ctx context.Context, queue, taskID string) ([]byte, error)
 			<-ctx.Done() // at most that pause away
 			failure.gaveUp = ctx.Err()
 		}
-		if err != nil {
-			return nil, err
+		if ended || err != nil {
+			return err
 		}
-		switch response.End {
-		case filapb.TaskEnd_TASK_END_DONE:
-			return response.Result, incomplete(taskID, response.ResultProblem)
-		case filapb.TaskEnd_TASK_END_DEAD:
-			return nil, fmt.Errorf("fila: task %s: %w: %s", taskID, ErrDead, response.Reason)
-		case filapb.TaskEnd_TASK_END_CANCELLED:
-			if response.ReplacedBy != "" {
-				return nil, &ReplacedError{TaskID: taskID, ReplacedBy: response.ReplacedBy}
-			}
-			if response.Reason != "" {
-				return nil, fmt.Errorf("fila: task %s: %w: %s", taskID, ErrCancelled, response.Reason)
-			}
-			return nil, fmt.Errorf("fila: task %s: %w", taskID, ErrCancelled)
+		select { // a node can answer early, as it does just before the deadline
+		case <-time.After(pause - time.Since(began)):
+		case <-ctx.Done():
 		}
 	}
 }
 
-func (c *Client) waitOnce(ctx context.Context, queue, taskID string) (*filapb.WaitTaskResponse, error) {
+func (c *Client) askInTurn(ctx context.Context, ask question) (ended bool, err error) {
 	select {
 	case c.waits <- struct{}{}:
 		defer func() { <-c.waits }()
 	case <-ctx.Done():
 		failure := errorOf(status.FromContextError(ctx.Err()).Err())
 		failure.OutcomeUnknown, failure.gaveUp = false, ctx.Err()
-		return nil, failure
+		return false, failure
 	}
-	wait := waitOfCallMax
 	if len(c.waits) > waitsMax*3/4 {
-		wait = waitOfCrowdedCall
+		return ask(durationpb.New(waitOfCrowdedCall))
 	}
-	return c.api.WaitTask(ctx, &filapb.WaitTaskRequest{Queue: queue, TaskId: taskID, Wait: durationpb.New(wait)})
+	return ask(durationpb.New(waitOfCallMax))
 }

@@ -28,6 +28,12 @@ func (c *conn) logWarnings(ctx context.Context, request, response any) {
 		for _, receipt := range response.Receipts {
 			logTask(receipt)
 		}
+	case *filapb.SettleResponse:
+		for _, result := range response.Results {
+			for _, receipt := range result.GetComplete().GetReceipts() {
+				logTask(receipt)
+			}
+		}
 	case *filapb.OpenSetResponse:
 		log("set", response.Set.GetName(), response.Warning)
 	case *filapb.CloseSetResponse:

@@ -64,8 +64,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	var stop, abandon, giveUp context.CancelFunc
 	r.givenUp, giveUp = context.WithCancel(context.WithoutCancel(ctx))
 	defer giveUp()
-	r.acker = newAcker(r.givenUp, r.api, r.Queue)
-	defer r.acker.close()
+	r.settler = newSettler(r.givenUp, r.api, r.Queue)
 	var endGrace context.CancelCauseFunc
 	r.stop, stop = context.WithCancel(ctx)
 	r.graceOver, endGrace = context.WithCancelCause(context.WithoutCancel(ctx))
@@ -114,7 +113,7 @@ type run struct {
 	api         filapb.QueueServiceClient
 	info        *filapb.WorkerInfo
 	logger      *slog.Logger
-	acker       *acker
+	settler     *settler
 	quickAcks   quickAcks
 	places      *places
 	late        *places       // its tasks are done and not yet confirmed, although their leases have ended
@@ -159,7 +158,7 @@ func (r *run) takeTasks() error {
 			yieldWhileChanging(func() int { return r.places.get().held })
 		}
 		free := r.Concurrency - r.places.get().held // not those that become free during the wait: their acks are unanswered
-		r.quickAcks.await(r.stop, r.acker)
+		r.quickAcks.await(r.stop, r.settler)
 		leased, term, err := r.dequeue(min(free, tasksOfCallMax))
 		if err != nil && r.stop.Err() == nil {
 			return err
