@@ -28,7 +28,7 @@ from fila._base import _steps
 from fila._calls import _calls
 from fila._net import _process, _roster, _route
 from fila._net._connection import Connection
-from fila._work import _run, _settlement, _settler, _signals
+from fila._work import _run, _settlement, _signals
 from fila.rpc import error_details_pb2, status_pb2
 from fila.v1 import admin_pb2, cluster_pb2, queue_pb2, schedule_pb2
 from harness import main
@@ -680,41 +680,6 @@ class Forks(unittest.TestCase):
 
 
 class Runs(unittest.IsolatedAsyncioTestCase):
-    async def test_send_every_ack_although_both_calls_have_just_ended(self):
-        answers = [asyncio.Future(), asyncio.Future()]
-        calls = iter(answers)
-
-        async def settle(request):
-            call = next(calls, None)
-            if call:
-                await call
-            return queue_pb2.AckResponse(results=[queue_pb2.AckResult(status=queue_pb2.ACK_STATUS_OK)] * len(request.leases))
-
-        acks = _settler._Acks("mail", settle, lambda: False)
-        first = []
-        for task in "ab":
-            first.append(asyncio.ensure_future(acks.add(queue_pb2.LeaseRef(task_id=task))))
-            await asyncio.sleep(0.01)  # so that each has its own call
-        for answer in answers:
-            answer.set_result(None)
-        last = asyncio.ensure_future(acks.add(queue_pb2.LeaseRef(task_id="c")))
-        self.assertEqual(await asyncio.wait_for(asyncio.gather(*first, last), 10.0), [queue_pb2.ACK_STATUS_OK] * 3)
-
-    async def test_gather_acks_only_while_those_can_wait(self):
-        async def settle(request):
-            sizes.append(len(request.leases))
-            return queue_pb2.AckResponse(results=[{}] * sizes[-1])
-
-        sizes, can_wait = [], True
-        acks = _settler._Acks("mail", settle, lambda: can_wait)
-        with mock.patch.object(_settler, "ACKS_APART", 3600):
-            added = []
-            for can_wait in True, True, True, False:
-                added.append(asyncio.ensure_future(acks.add(queue_pb2.LeaseRef())))
-                for _ in range(3):
-                    await asyncio.sleep(0)
-        self.assertEqual(sizes, [1, 3])
-
     async def test_take_a_ctrl_c_that_arrives_twice_for_one(self):
         run = _run.Run(None, calls_to(NODES), [fila.worker("mail")(lambda task: None)], None, signals=False)
         for at, hurried in ((100.0, False), (100.01, False), (101.0, True), (101.01, True)):

@@ -18,7 +18,7 @@ from harness.cluster import Cluster
 import fila.aio
 from fila._celery import leases, link, tickets
 from fila._celery.window import Window
-from fila._work import _settler
+from fila._work import _settle_line, _settler
 from fila._work._group_speeds import SLOW_SECONDS
 from fila._work._handlers import Starts
 from fila._work._policy import URGENT_SECONDS
@@ -112,8 +112,9 @@ class QuickAcks(unittest.IsolatedAsyncioTestCase):
     """What a dequeue waits for while "big" is the slow group. The node answers only when a test says so."""
 
     async def asyncSetUp(self) -> None:
-        self.enterContext(mock.patch.multiple(_settler, ACKS_APART=3600, ACK_WAIT_SECONDS=3600))
-        self.enterContext(mock.patch.object(_settler.Settler, "call", self.call))
+        self.enterContext(mock.patch.object(_settle_line, "CALLS_APART", 3600))
+        self.enterContext(mock.patch.object(_settler, "ACK_WAIT_SECONDS", 3600))
+        self.enterContext(mock.patch.object(_settler.Settler, "_send", self.call))
         self.answers: list[asyncio.Event] = []
         self.settler = _settler.Settler(lambda _: asyncio.Future(), mock.Mock(), "mail", (), can_wait=lambda: True)
 
@@ -206,7 +207,7 @@ class Workers(unittest.IsolatedAsyncioTestCase):
     async def test_leave_a_slow_group_half_of_the_slots_although_their_acks_lag(self) -> None:
         cluster = self.enterContext(Cluster(ids=(1,)))
         cluster.client.enqueue_many("mail", [fila.NewTask("slow", group="big")] * 20)
-        begun, enough, call = [], asyncio.Event(), _settler.Settler.call
+        begun, enough, call = [], asyncio.Event(), _settler.Settler._send
 
         async def lagging(settler: _settler.Settler, request: Any) -> Any:
             await asyncio.sleep(0.05)
@@ -222,7 +223,8 @@ class Workers(unittest.IsolatedAsyncioTestCase):
             if task.text == "slow":
                 await (asyncio.sleep(2) if len(begun) <= 4 else enough.wait())
 
-        with mock.patch.object(_settler.Settler, "call", lagging), mock.patch.object(_settler, "ACK_WAIT_SECONDS", 60):
+        with mock.patch.object(_settler.Settler, "_send", lagging), \
+                mock.patch.object(_settler, "ACK_WAIT_SECONDS", 60):
             async with fila.aio.Client(cluster.servers) as client:
                 run = asyncio.create_task(client.run(handle, signals=False, stuck=None))
                 await asyncio.wait_for(enough.wait(), 2 * PATIENCE_SECONDS)
@@ -240,7 +242,8 @@ class Workers(unittest.IsolatedAsyncioTestCase):
             leased.append(cluster.client.get_queue("pages").leased)
             return "x" * 1000
 
-        with mock.patch.multiple("fila._work._settler", ACK_BYTES=1000, UNSENT_BYTES_MOST=10_000):
+        with mock.patch.object(_settle_line, "CALL_BYTES", 1000), \
+                mock.patch.object(_settler, "UNSENT_BYTES_MOST", 10_000):
             async with fila.aio.Client(cluster.servers) as client:
                 run = asyncio.create_task(client.run(handle, signals=False, stuck=None))
                 await client.wait(last, 2 * PATIENCE_SECONDS)

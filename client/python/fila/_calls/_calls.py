@@ -7,6 +7,7 @@ only carry these out, so both behave in the same way, and tests need no server.
 from __future__ import annotations
 
 import copy
+import dataclasses
 import logging
 import random
 from typing import Any, Callable, Iterable, List, Optional, Sequence, Set, Tuple, Union
@@ -49,6 +50,12 @@ log = logging.getLogger("fila")
 def upload_seconds(request: Any) -> float:
     """How long sending it can take on a slow link."""
     return float(request.ByteSize() // SLOWEST_BYTES_PER_SECOND)
+
+
+def pause_after(error: Error, tries: int) -> float:
+    """Before the next try, if so many had failed before this one."""
+    pause = min(PAUSE_FIRST * 1.5 ** min(tries, 20), PAUSE_MOST)
+    return max(error.retry_after or 0.0, pause * random.uniform(0.5, 1.0))
 
 
 def checked_message(task: NewTask) -> queue_pb2.NewTask:
@@ -126,13 +133,18 @@ class Calls:
         No try begins while `is_held`."""
         return self._repeat(_identified(request), timeout, is_held=is_held)
 
+    def settle(self, request: Any, timeout: float) -> Steps[Any]:
+        """For a worker's shared requests, which need no ids. If there is no room, it fails at once."""
+        response, _ = yield from self._repeat(request, timeout, waits_for_room=False)
+        return response
+
     def _repeat(self, request: Any, timeout: Optional[float] = None, own_ids: bool = False,
-                is_held: Optional[Callable[[], bool]] = None) -> Steps[Tuple[Any, float]]:
+                is_held: Optional[Callable[[], bool]] = None, waits_for_room: bool = True) -> Steps[Tuple[Any, float]]:
         """The request has its ids, and may be changed."""
         began, wait = _clock.now(), _wait_of(request)
         kind = SharedTry if _fits_in_batch(request) else Try
         deadline = began + (self.timeout if timeout is None else timeout) + wait
-        patience, pause, maybe_done = TRY_SECONDS, PAUSE_FIRST, False
+        patience, tries, maybe_done = TRY_SECONDS, 0, False
         upload = upload_seconds(request)
         while True:
             node = ""
@@ -157,7 +169,9 @@ class Calls:
                 if failure.silent:
                     patience *= 1.0 if failure.broken else 2.0
                 maybe_done = not failure.verdict and (maybe_done or error.maybe_done)
-                seconds = max(error.retry_after or 0.0, pause * random.uniform(0.5, 1.0))
+                if error.code == "RESOURCE_EXHAUSTED" and not waits_for_room:
+                    failure = dataclasses.replace(failure, retry=False)
+                seconds, tries = pause_after(error, tries), tries + 1
                 if not failure.retry or _clock.now() + seconds + LEAST_SECONDS > deadline:
                     only_reads = isinstance(request, _READS)
                     raise self._final(failure, maybe_done and not only_reads, _clock.now() - began) from None
@@ -165,7 +179,6 @@ class Calls:
                     self._quiet_until = _clock.now() + WARNINGS_APART_SECONDS
                     log.warning("waiting for Fila's nodes: %s", error)
                 yield Pause(seconds)
-                pause = min(pause * 1.5, PAUSE_MOST)
                 if wait:  # only the rest. Even a node with too many waits answers a call that has none left
                     request.wait.CopyFrom(duration(max(0.0, began + wait - _clock.now())))
 

@@ -22,6 +22,8 @@ def log_warnings(request: Any, response: Any, own_ids: bool) -> None:
         receipts = (result.receipt for result in response.results)
     elif kind is queue_pb2.CompleteAndEnqueueResponse:
         receipts = response.receipts
+    elif kind is queue_pb2.SettleResponse:
+        receipts = (receipt for result in response.results for receipt in result.complete.receipts)
     elif kind is set_pb2.OpenSetResponse or kind is set_pb2.CloseSetResponse:
         _log_once(f"set {request.name}", response.warning)
     elif kind is schedule_pb2.CreateScheduleResponse:

@@ -72,7 +72,7 @@ def _run_next(client: Client, worker: Worker) -> bool:
 
 def _run(client: Client, worker: Worker, task: Task) -> None:
     def save(_: Task, checkpoint: bytes) -> None:
-        _checkpoints.check(task, client.call(_checkpoints.request_for(task, checkpoint, LEASE_SECONDS)))
+        _checkpoints.check(task, client.call(_checkpoints.request_for(task, checkpoint, LEASE_SECONDS)).results[0])
 
     setattr(task, "_save", save)
     own_set.set(task.set)

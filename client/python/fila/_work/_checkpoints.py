@@ -25,8 +25,8 @@ def request_for(task: Task, checkpoint: bytes, lease: float) -> queue_pb2.Extend
     return request
 
 
-def check(task: Task, response: queue_pb2.ExtendLeaseResponse) -> None:
-    if response.results[0].status != queue_pb2.ACK_STATUS_OK:
+def check(task: Task, result: queue_pb2.ExtendLeaseResult) -> None:
+    if result.status != queue_pb2.ACK_STATUS_OK:
         raise _lost(task)
 
 

@@ -24,9 +24,10 @@ from fila._work._group_speeds import SLOW_SECONDS
 from fila._work._handlers import UNBEGUN, Attempt, Handlers, Starts, forget_traceback, keeps_place
 from fila._work._prefetch_buffer import PrefetchBuffer
 from fila._work._progress import Reporter
+from fila._work._settle_line import CALL_LEASES
 from fila._work._settlement import (Settlement, after_failure, after_success, lease_of, lease_with_progress, returned,
                                     task_of)
-from fila._work._settler import CALL_LEASES, CALL_SECONDS, CarryOut, Settler, logged
+from fila._work._settler import CALL_SECONDS, CarryOut, Settler, logged
 from fila._work._slow_group import SlowGroup
 from fila._work._stack_traces import stack_trace_of
 from fila._work._watchdog import STUCK_SECONDS, Watchdog, gil_timer
@@ -218,7 +219,7 @@ class _Shift:
         self._awake_at = 0.0  # the tick before the last, because the last one may have ended a blockage
         self._grace_ends = math.inf
         self._held: Dict[Task, float] = {}  # with when to extend their leases
-        self._settler = Settler(carry_out, calls, worker.queue, self._held, self._acks_can_wait)
+        self._settler = Settler(carry_out, calls, worker.queue, self._held, self._verdicts_can_wait)
         self._running: Dict[Task, Attempt] = {}
         self._checkpoints = _checkpoints.Checkpoints(self._extend_with_checkpoint, self._interrupt)
         self._holding_groups: Set[Task] = set()  # no task is taken or begun until their snoozes are answered
@@ -295,9 +296,9 @@ class _Shift:
         for attempt in self._running.values():
             self.handlers.cancel(attempt)
 
-    def _acks_can_wait(self) -> bool:
+    def _verdicts_can_wait(self) -> bool:
         """Not if that could leave a slot idle. A queue with a limit may deliver nothing until it has them."""
-        return bool(self._prefetch_buffer) and not self.handlers.epilogues
+        return bool(self._prefetch_buffer) and not self.handlers.epilogues and not self._holding_groups
 
     def _group_to_wait_beside(self) -> Optional[str]:
         slow_group = self._slow_group.at(_clock.now())
@@ -393,6 +394,8 @@ class _Shift:
             self._held.pop(task, None)
         if tasks:
             self._start_return(self._settler.give_back(tasks))
+        if not self._prefetch_buffer:  # its last tasks may have just begun or gone back
+            self._settler.send_due()
 
     def _start_return(self, calls: Awaitable[None]) -> None:
         async def job() -> None:
@@ -549,8 +552,7 @@ class _Shift:
                 attempt.cancel_coroutine()
 
     def _extend_with_checkpoint(self, task: Task, checkpoint: bytes) -> Awaitable[Any]:
-        request = _checkpoints.request_for(task, checkpoint, self.lease)
-        return self._carry_out(self._calls.call(request, timeout=CALL_SECONDS))
+        return self._settler.extend(_checkpoints.request_for(task, checkpoint, self.lease))
 
     async def _extend(self, tasks: Iterable[Task], lease: Callable[[Task], queue_pb2.LeaseRef] = lease_of) -> bool:
         """Returns whether all calls were answered. Tasks whose leases have ended are not extended again."""

@@ -1,0 +1,328 @@
+#!/usr/bin/python3
+"""A worker's verdicts and checkpoints share calls, and each task keeps its own outcome. Needs a build."""
+
+import asyncio
+import sys
+import unittest
+from typing import Any, Awaitable, Callable
+from unittest import mock
+
+sys.path.append(f"{sys.path[0]}/../../../tests")
+
+import logic_test
+from harness import PATIENCE_SECONDS, main
+from harness.cluster import Cluster
+from logic_test import status
+
+import fila.aio
+from fila import errors
+from fila._calls import _calls, _warnings
+from fila._net import _roster
+from fila._work import _settle_line, _settlement, _settler
+from fila.v1 import admin_pb2, queue_pb2
+
+OK = {"status": queue_pb2.ACK_STATUS_OK}
+FULL = status("RESOURCE_EXHAUSTED", "QUEUE_FULL", 0.0)
+INVALID = status("INVALID_ARGUMENT", "REQUEST_TOO_LARGE")
+FIELDS = _settle_line._FIELDS
+
+
+def parts_of(request: Any) -> list[Any]:
+    if not isinstance(request, queue_pb2.SettleRequest):
+        return [request]
+    return [getattr(part, part.WhichOneof("verdict")) for part in request.parts]
+
+
+def leases_of(part: Any) -> list[queue_pb2.LeaseRef]:
+    return [part.lease] if isinstance(part, queue_pb2.CompleteAndEnqueueRequest) else list(part.leases)
+
+
+def ids_of(part: Any) -> str:
+    return "".join(lease.task_id for lease in leases_of(part))
+
+
+class Rules(unittest.IsolatedAsyncioTestCase):
+    """The test is the node, and no pause between calls ever ends. A task's id is one letter."""
+
+    async def asyncSetUp(self) -> None:
+        self.enterContext(mock.patch.object(_settle_line, "CALLS_APART", 3600))
+        self.enterContext(mock.patch.object(_calls, "PAUSE_FIRST", 0))
+        self.enterContext(mock.patch.object(_settler.Settler, "_send", self.call))
+        self.is_busy = False
+        self.tasks: dict[str, fila.Task] = {}
+        self.jobs: dict[str, asyncio.Future[Any]] = {}
+        self.sent: list[str] = []  # such as "ack ab, nack c"
+        self.open: dict[str, tuple[Any, asyncio.Future[Any]]] = {}
+        self.settler = _settler.Settler(mock.Mock(), mock.Mock(), "mail", self.tasks.values(), lambda: self.is_busy)
+        self.addCleanup(self.settler.close)
+
+    def call(self, request: Any) -> Awaitable[Any]:
+        self.sent.append(", ".join(f"{FIELDS[type(part)]} {ids_of(part)}" for part in parts_of(request)))
+        self.open[self.sent[-1]] = request, asyncio.Future()
+        return self.open[self.sent[-1]][1]
+
+    async def turns(self) -> None:
+        for _ in range(20):
+            await asyncio.sleep(0)
+
+    async def end(self, **outcomes: object) -> None:
+        """Each handler has returned or raised this."""
+        for name, outcome in outcomes.items():
+            task = self.tasks[name] = fila.Task("mail", name, b"")
+            request = (_settlement.after_failure(task, outcome) if isinstance(outcome, Exception)
+                       else _settlement.after_success(task, outcome))
+            self.jobs[name] = asyncio.ensure_future(self.settler.settle(task, request))
+        await self.turns()
+
+    async def save(self, names: str) -> None:
+        for name in names:
+            request = queue_pb2.ExtendLeaseRequest(leases=[{"task_id": name, "checkpoint": b"1"}])
+            self.jobs[name] = asyncio.ensure_future(self.settler.extend(request))
+        await self.turns()
+
+    async def answer(self, call: str, whole: Any = None, **refused: Any) -> None:
+        """`whole` is a status for the call, and `refused` has those of parts, by their tasks."""
+        request, response = self.open.pop(call)
+        results = [queue_pb2.SettleResult(error=refused[ids_of(part)]) if ids_of(part) in refused
+                   else queue_pb2.SettleResult(complete=OK) if FIELDS[type(part)] == "complete"
+                   else queue_pb2.SettleResult(**{FIELDS[type(part)]: {"results": [OK] * len(part.leases)}})
+                   for part in parts_of(request)]
+        if whole:
+            response.set_exception(errors.failure_of(whole).error)
+        elif isinstance(request, queue_pb2.SettleRequest):
+            response.set_result(queue_pb2.SettleResponse(results=results))
+        else:
+            response.set_result(getattr(results[0], FIELDS[type(request)]))
+        await self.turns()
+
+    def accepted(self) -> str:
+        return "".join(name for name, task in self.tasks.items() if task._accepted)
+
+    def then(self, count: int = 1, size: int = 1) -> fila.Done:
+        return fila.Done(then=[("next", bytes(size))] * count)
+
+    async def test_two_go_at_once_as_plain_calls_and_the_rest_together(self) -> None:
+        await self.end(a=self.then())
+        await self.end(b=KeyError())
+        await self.end(c=None, d=self.then(), e=KeyError("one"), f=fila.Reject("no"), g=None, h=OSError("other"))
+        self.assertEqual([type(request).__name__ for request, _ in self.open.values()],
+                         ["CompleteAndEnqueueRequest", "NackRequest"])
+        await self.answer("nack b")
+        self.assertEqual(self.sent[2:], ["ack cg, complete d, nack eh, nack f"])
+        merged = self.open[self.sent[2]][0].parts[2].nack
+        self.assertEqual([merged.reason, *(lease.reason for lease in merged.leases)],
+                         ["", "KeyError: 'one'", "OSError: other"])
+        await self.answer(self.sent[2])
+        self.assertEqual(self.accepted(), "bcdefgh")
+
+    async def test_the_last_one_is_sent_although_both_calls_have_just_ended(self) -> None:
+        await self.end(a=None)
+        await self.end(b=None)
+        await asyncio.gather(self.answer("ack a"), self.answer("ack b"), self.end(c=None))
+        self.assertEqual(self.sent, ["ack a", "ack b", "ack c"])
+
+    async def test_a_pause_lasts_only_while_the_worker_is_busy(self) -> None:
+        self.is_busy = True
+        await self.end(a=None)
+        await self.answer("ack a")
+        await self.end(b=None, c=self.then())
+        self.assertEqual(self.sent, ["ack a"])
+        self.is_busy = False
+        self.settler.send_due()
+        await self.turns()
+        await self.end(d=None)
+        self.assertEqual(self.sent, ["ack a", "ack b, complete c", "ack d"])
+
+    async def test_calls_keep_their_limits_and_full_ones_need_no_pause(self) -> None:
+        self.is_busy = True
+        await self.end(a=self.then(600), b=self.then(400), c=self.then(size=600_000), d=self.then(size=2 << 20), e=None)
+        while self.open:
+            await self.answer(next(iter(self.open)))
+        self.assertEqual(self.sent, ["complete a, complete b", "complete c", "complete d", "ack e"])
+
+    async def test_a_call_has_at_most_a_thousand_leases(self) -> None:
+        await self.end(**{chr(0x4e00 + number): None for number in range(1001)})
+        self.assertEqual([len(request.leases) for request, _ in self.open.values()], [1000, 1])
+
+    async def test_checkpoints_wait_for_no_pause_and_no_verdict(self) -> None:
+        self.is_busy = True
+        await self.end(a=None)
+        for names in "b", "c", "de":
+            await self.save(names)
+        await self.answer("extend b")
+        self.assertEqual(self.sent, ["ack a", "extend b", "extend c", "extend de"])
+        await self.answer("extend de", status("PERMISSION_DENIED", "PERMISSION_DENIED"))
+        self.assertEqual([type(self.jobs[name].exception()) for name in "de"], [fila.Denied] * 2)
+
+    async def test_a_checkpoint_that_nobody_awaits_any_more_disturbs_no_other(self) -> None:
+        await self.save("ab")
+        await self.save("c")
+        await self.save("de")
+        for name in "ad":
+            self.jobs[name].cancel()
+        await self.answer("extend ab")
+        self.assertEqual((self.jobs["b"].result().status, self.sent[2:]), (queue_pb2.ACK_STATUS_OK, ["extend e"]))
+        await self.save("f")
+        self.settler.close()
+        await self.turns()
+        self.assertEqual([self.jobs[name].cancelled() for name in "cef"], [True] * 3)
+
+    async def test_each_part_has_its_own_fate(self) -> None:
+        await self.end(a=self.then(), b=self.then(), c=self.then(), d=KeyError(), e=None)
+        with self.assertLogs("fila", "ERROR"):
+            await self.answer(self.sent[0], a=FULL, b=status("ALREADY_EXISTS", "TASK_ID_CONFLICT"), d=status("ABORTED"))
+        self.assertEqual(self.accepted(), "ce")
+        self.assertCountEqual(", ".join(self.sent[1:]).split(", "), ["complete a", "nack b", "nack d"])
+        nacks = [part for request, _ in self.open.values() for part in parts_of(request) if ids_of(part) in "bd"]
+        self.assertEqual({ids_of(nack): nack.reject for nack in nacks}, {"b": True, "d": False})
+
+    async def test_tasks_that_wait_for_room_share_calls_and_hold_up_nothing(self) -> None:
+        await self.end(a=self.then(), b=self.then())
+        await self.answer("complete a, complete b", a=FULL, b=FULL)
+        await self.end(c=self.then())
+        await self.answer("complete c", FULL)
+        await self.end(d=None)
+        self.assertEqual(list(self.open), ["complete a, complete b", "complete c", "ack d"])
+
+    async def test_a_refused_call_is_sent_part_by_part_and_a_large_part_in_halves(self) -> None:
+        await self.end(a=None, b=None, c=self.then())
+        await self.answer("ack ab, complete c", INVALID)
+        await self.answer("ack ab", INVALID)
+        for call in "complete c", "ack a", "ack b":
+            await self.answer(call)
+        self.assertEqual(self.accepted(), "abc")
+
+    async def test_a_failure_of_many_acks_is_logged_once(self) -> None:
+        await self.end(a=None, b=None)
+        with self.assertLogs("fila", "ERROR") as logs:
+            await self.answer("ack ab", status("PERMISSION_DENIED", "PERMISSION_DENIED"))
+        self.assertEqual((len(logs.output), self.accepted(), self.settler.unconfirmed), (1, "", {}))
+
+    async def test_an_invalid_trace_context_is_dropped(self) -> None:
+        await self.end(a=fila.Done(then=[("next", fila.NewTask("", traceparent="junk"))]), b=None)
+        with self.assertLogs("fila", "WARNING"):
+            await self.answer(self.sent[0], a=status("INVALID_ARGUMENT", "TRACEPARENT_INVALID"))
+        self.assertEqual(self.open["complete a"][0].follow_ups[0].task.traceparent, "")
+
+    async def test_next_tasks_and_refused_results_count_as_unsent(self) -> None:
+        self.enterContext(mock.patch.object(_settler, "UNSENT_BYTES_MOST", 1000))
+        self.enterContext(mock.patch.object(_settler, "PAUSE_SECONDS_MOST", 3600))
+        self.enterContext(mock.patch.object(_settler, "CALL_SECONDS", 7200))
+        await self.end(a=bytes(1000))
+        await self.end(b=None)
+        await self.end(c=self.then(size=1000))
+        self.assertFalse(self.settler.keeps_up)
+        await self.answer("ack b")
+        self.assertTrue(self.settler.keeps_up)
+        await self.answer("ack a", status("RESOURCE_EXHAUSTED", "DISK_LOW", 3600))
+        self.assertFalse(self.settler.keeps_up)
+
+
+class Calls(unittest.TestCase):
+    def setUp(self) -> None:
+        self.cluster, self.calls = logic_test.Cluster(), logic_test.calls_to(logic_test.NODES)
+        self.addCleanup(_roster._shared.clear)
+
+    def settle(self, answer: Any) -> None:
+        self.cluster.answers = [answer]
+        self.cluster.carry_out(self.calls.settle(queue_pb2.SettleRequest(), 5))
+
+    def test_do_not_wait_for_room(self) -> None:
+        self.assertRaisesRegex(fila.Refused, "^RESOURCE_EXHAUSTED QUEUE_FULL$", self.settle, FULL)
+
+    def test_log_the_warnings_about_next_tasks(self) -> None:
+        warned = {"warning": {"reason": "ODD"}}
+        with mock.patch.dict(_warnings._first, clear=True), self.assertLogs("fila") as logs:
+            self.settle(queue_pb2.SettleResponse(results=[{"complete": {"receipts": [warned]}}]))
+        self.assertIn("ODD", logs.output[0])
+
+
+class OnANode(unittest.IsolatedAsyncioTestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(Cluster(ids=(1,)))
+        cls.client = cls.cluster.client
+
+    async def asyncSetUp(self) -> None:
+        asyncio.get_running_loop().set_debug(False)
+        self.aio = await self.enterAsyncContext(fila.aio.Client(self.cluster.servers))
+
+    def start(self, queue: str, handler: Callable[..., object], **options: Any) -> None:
+        async def stop() -> None:
+            self.aio.stop()
+            await run
+
+        run = asyncio.create_task(self.aio.run(fila.worker(queue, **options)(handler), signals=False, stuck=None))
+        self.addAsyncCleanup(stop)
+
+    async def ends(self, receipts: list[fila.Receipt]) -> list[Any]:
+        waits = (self.aio.wait(each, PATIENCE_SECONDS) for each in receipts)
+        return await asyncio.gather(*waits, return_exceptions=True)
+
+    async def test_all_verdicts_need_few_calls_and_keep_their_details(self) -> None:
+        async def handle(task: fila.Task) -> object:
+            await task.save_checkpoint(task.json())
+            if task.json() % 2:
+                raise KeyError(f"key {task.json()}")
+            return fila.Done(task.json(), then=[("mixed-next", task.payload)])
+
+        self.client.configure_queue("mixed", max_attempts=1)
+        receipts = self.client.enqueue_many("mixed", range(300))
+        with mock.patch.object(self.aio._calls, "settle", wraps=self.aio._calls.settle) as settle, \
+                self.assertLogs("fila", "WARNING"):
+            self.start("mixed", handle, concurrency=100)
+            ends = await self.ends(receipts)
+        self.assertLess(settle.call_count, 100)
+        self.assertEqual([each.json() for each in ends[::2]], list(range(0, 300, 2)))
+        self.assertEqual(self.client.get_queue("mixed-next").ready, 150)
+        for number in range(1, 300, 2):
+            dead = self.client.call(admin_pb2.GetTaskRequest(queue="mixed", task_id=receipts[number].task_id))
+            self.assertEqual(dead.checkpoint, b"%d" % number)
+            for text in dead.attempts[0].reason, dead.attempts[0].stack_trace:
+                self.assertIn(f"KeyError: 'key {number}'", text)
+
+    async def test_a_full_next_queue_holds_up_only_its_own_tasks(self) -> None:
+        async def handle(task: fila.Task) -> object:
+            attempts.append(task.attempt)
+            return fila.Done(then=[(task.text, "")])
+
+        attempts: list[int] = []
+        self.client.configure_queue("narrow", max_tasks=1)
+        self.client.enqueue("narrow", "")
+        receipts = self.client.enqueue_many("forks", ["narrow", "wide"] * 20)
+        self.start("forks", handle, concurrency=4)
+        await self.ends(receipts[1::2])
+        self.assertEqual([self.client.get_queue(each).ready for each in ("narrow", "wide")], [1, 20])
+        self.client.configure_queue("narrow", max_tasks=None)
+        await self.ends(receipts)
+        self.assertEqual(self.client.get_queue("narrow").ready, 21)
+        self.assertEqual(attempts, [1] * 40)
+
+    async def test_no_verdict_waits_once_the_prefetched_tasks_have_gone_back(self) -> None:
+        async def handle(task: fila.Task) -> None:
+            if task.text in awaited:
+                await self.aio.wait(awaited[task.text], PATIENCE_SECONDS)
+
+        self.enterContext(mock.patch.object(_settle_line, "CALLS_APART", 3600))
+        self.enterContext(mock.patch("fila._work._policy.wait_seconds", return_value=1.0))
+        first, second, third, _ = self.client.enqueue_many("calm", ["first", "second", "third", "prefetched"])
+        awaited = {"second": first, "third": second}  # so the second one ends during a pause
+        self.start("calm", handle, concurrency=1, prefetch=10)
+        self.assertIsInstance((await self.ends([third]))[0], fila.Result)
+
+    async def test_a_snooze_of_a_group_waits_for_no_pause(self) -> None:
+        async def handle(task: fila.Task) -> None:
+            if task.text == "snooze":
+                await self.aio.wait(first, PATIENCE_SECONDS)  # so a pause has begun
+                raise fila.Later(3600, whole_group=True)
+
+        self.enterContext(mock.patch.object(_settle_line, "CALLS_APART", 3600))
+        self.enterContext(mock.patch("fila._work._policy.wait_seconds", return_value=3600))
+        tasks = [fila.NewTask(text, group=text, priority=9 - at) for at, text in enumerate(["first", "snooze", "last"])]
+        first, _, last = self.client.enqueue_many("groups", tasks)
+        self.start("groups", handle, concurrency=1, prefetch=10)
+        self.assertIsInstance((await self.ends([last]))[0], fila.Result)
+
+
+if __name__ == "__main__":
+    main()
