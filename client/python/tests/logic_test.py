@@ -32,6 +32,7 @@ from fila._work import _run, _settlement, _signals
 from fila.rpc import error_details_pb2, status_pb2
 from fila.v1 import admin_pb2, cluster_pb2, queue_pb2, schedule_pb2
 from harness import main
+from tracebacks import Tracebacks  # noqa: F401 (main() runs them)
 
 NODES = ("a:1", "b:1", "c:1")
 CODES = {name: number for number, name in enumerate(errors._CODES)}

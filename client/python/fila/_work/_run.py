@@ -30,6 +30,7 @@ from fila._work._settlement import (Settlement, after_failure, after_success, le
 from fila._work._settler import CALL_SECONDS, CarryOut, Settler, logged
 from fila._work._slow_group import SlowGroup
 from fila._work._stack_traces import stack_trace_of
+from fila._work._tracebacks import warn_with_traceback
 from fila._work._watchdog import STUCK_SECONDS, Watchdog, gil_timer
 from fila._work._worker_info import worker_id, worker_info
 from fila._worker import QueuesLease, Worker, worker_of
@@ -510,7 +511,7 @@ class _Shift:
         elif isinstance(error, Retry):
             log.info("task %s is tried again after attempt %d: %s", task.id, task.attempt, error)
         else:
-            log.warning("task %s failed at attempt %d", task.id, task.attempt, exc_info=error)
+            warn_with_traceback(log, error, "task %s failed at attempt %d", task.id, task.attempt)
         return after_failure(task, error)
 
     async def _keep_leases(self) -> None:

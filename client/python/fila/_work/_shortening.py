@@ -23,6 +23,7 @@ _PIECE = re.compile(rf"""
               | [a-z\d_-]+(?:[./][a-z\d_-]+)*\.[a-z\d]+\b(?::\d+)?  # a host or a file
               | {_ID}(?:,\ {_ID})*)
   | [\w-]{{1,40}} | .""", re.ASCII | re.DOTALL | re.VERBOSE)
+_SIGN = re.compile(r"[0-9]+|[/@.]")  # each piece that varies has one
 
 
 class _Piece(NamedTuple):
@@ -40,6 +41,8 @@ def pattern_of(text: str) -> str:
 
 def shortened(texts: Sequence[str], most: int) -> List[str]:
     """To so many bytes in all. The longest ones lose their middle."""
+    if sum(map(_weight_at_most, texts)) <= most:
+        return [text.encode(errors="replace").decode() for text in texts]
     parts, room = list(map(_pieces, texts)), most
     for done, part in enumerate(sorted(parts, key=_weight)):
         part[:] = _ends(part, room // (len(parts) - done))
@@ -50,6 +53,11 @@ def shortened(texts: Sequence[str], most: int) -> List[str]:
         if excess > 0:
             part[at], excess = _Piece("#"), excess - size + 1
     return ["".join(piece.text for piece in part) for part in parts]
+
+
+def _weight_at_most(text: str) -> int:
+    """Much faster than finding the pieces."""
+    return len(text.encode(errors="replace")) + (ID_WEIGHT - 1) * len(_SIGN.findall(text, 0, READ_CHARACTERS))
 
 
 def _pieces(text: str) -> List[_Piece]:

@@ -7,6 +7,7 @@ import re
 import traceback
 
 from fila._settings import without_tokens
+from fila._work import _tracebacks
 from fila._work._reasons import OURS, is_library
 
 STACK_TRACE_BYTES = 4096  # queue.proto
@@ -34,7 +35,7 @@ def _formatted(error: BaseException) -> str:
     while frames and frames.tb_frame.f_code.co_filename.startswith(OURS):
         frames = frames.tb_next
     try:
-        return "".join(traceback.format_exception(type(error), error, frames))
+        return _tracebacks.formatted(error, frames)
     except Exception:  # formatting runs the exception's own code
         return f"Traceback (most recent call last):\n{''.join(traceback.format_tb(frames))}{type(error).__name__}\n"
 
@@ -42,6 +43,8 @@ def _formatted(error: BaseException) -> str:
 def _shortened(text: str) -> str:
     """The first cause is at the start, and the last exception at the end. The program's frames can be anywhere."""
     ends = _cut_middle(text, STACK_TRACE_BYTES)
+    if ends == text:
+        return text
     own = dict.fromkeys(found[0] for found in _FRAME.finditer(text) if not is_library(found[2]))
     if all(frame in ends for frame in own):
         return ends
