@@ -21,7 +21,7 @@ from fila import errors
 from fila._base._steps import Answer, SharedTry
 from fila._net import _sharing
 from fila._net._wire import Wire
-from fila.v1 import queue_pb2
+from fila.v1 import admin_pb2, queue_pb2
 
 
 def gathering_for(seconds: float) -> Any:
@@ -39,6 +39,7 @@ class Rules(unittest.IsolatedAsyncioTestCase):
     def start(self, step, report):
         ids = "".join(task.task_id for task in getattr(step.request, "tasks", None) or [step.request.task])
         self.sent.append(ids)
+        self.last_request = step.request
         self.reports[ids] = report
         return lambda: self.cancelled.append(ids)
 
@@ -73,6 +74,23 @@ class Rules(unittest.IsolatedAsyncioTestCase):
         await self.answer("d")
         self.assertEqual([call.result().response.receipt.task_id for call in self.calls.values()], list("abcdef"))
         self.assertEqual(_sharing._lines, {})
+
+    async def test_tasks_for_several_queues_go_together_and_queue_by_queue(self) -> None:
+        for each, queue in zip("abcdef", ["mail", "sms", "sms", "", "mail", "sms"]):
+            await self.add(each, queue)
+        await self.answer("a", "b")
+        self.assertEqual(self.sent, ["a", "b", "decf"])
+        self.assertEqual([self.last_request.queue, *(task.queue for task in self.last_request.tasks)],
+                         ["-", "default", "mail", "sms", "sms"])
+        await self.answer("decf", refused="e")
+        self.assertEqual((self.last_request.queue, self.last_request.task.queue), ("mail", ""))
+        await self.answer("e")
+        self.assertEqual([call.result().response.receipt.task_id for call in self.calls.values()], list("abcdef"))
+
+    async def test_a_batch_for_one_queue_names_it_once(self) -> None:
+        await self.add("abcd")
+        await self.answer("a", "b")
+        self.assertEqual([self.last_request.queue, *(task.queue for task in self.last_request.tasks)], ["mail", "", ""])
 
     async def test_full_batch_does_not_wait(self):
         await self.add("abcde", size=_sharing.BATCH_BYTES // 2)
@@ -165,6 +183,24 @@ class OnANode(unittest.TestCase):
         self.assertEqual([each.reason for each in (conflict, large, full)],
                          ["TASK_ID_CONFLICT", "PAYLOAD_TOO_LARGE", "QUEUE_FULL"])
         self.assertEqual(large.metadata["field"], "task.payload")
+
+    def test_many_queues_need_few_calls_and_one_that_refuses_fails_alone(self) -> None:
+        async def add() -> None:
+            async with fila.aio.Client(self.cluster.servers, timeout=1) as client:
+                await client.enqueue("full", "")
+                raw = [queue_pb2.EnqueueRequest(queue="No name"),
+                       queue_pb2.EnqueueRequest(queue="many-0", task={"queue": "many-1"})]
+                ends.extend(await asyncio.gather(*(client.enqueue(queue, "x") for queue in queues),
+                                                 *map(client.call, raw), return_exceptions=True))
+
+        ends, queues = [], [*(f"many-{number}" for number in range(100)), "full", "paused"]
+        self.client.configure_queue("full", max_tasks=1)
+        self.client.configure_queue("paused", max_attempts=1)
+        self.client.call(admin_pb2.PauseQueueRequest(queue="paused", enqueues=True))
+        self.assertLess(self.calls_during(lambda: asyncio.run(add())), 30)
+        self.assertEqual([each.reason for each in ends[100:]],
+                         ["QUEUE_FULL", "QUEUE_PAUSED", "QUEUE_INVALID", "TASK_QUEUE_NOT_ALLOWED"])
+        self.assertEqual([self.client.status(each).state for each in ends[:100]], ["ready"] * 100)
 
     def test_nothing_is_lost_or_added_twice_when_the_node_restarts(self):
         def add():

@@ -12,6 +12,7 @@ from fila.v1 import admin_pb2, broadcast_pb2, cluster_pb2, queue_pb2, schedule_p
 
 T = TypeVar("T")
 LARGE_BYTES = 16 << 10  # a larger request must not hold up others
+OWN_QUEUES = "-"  # as the queue of a batch: each task names its own
 
 
 @dataclass(frozen=True)

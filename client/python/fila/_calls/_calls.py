@@ -14,10 +14,10 @@ from typing import Any, Callable, Iterable, List, Optional, Sequence, Set, Tuple
 
 from fila._base import _arguments, _clock, _outbox_memory
 from fila._base._ids import FIRST_REQUEST, new_id
-from fila._base._steps import LARGE_BYTES, Answer, Pause, SharedTry, Steps, Try, method_of
+from fila._base._steps import LARGE_BYTES, OWN_QUEUES, Answer, Pause, SharedTry, Steps, Try, method_of
 from fila._calls import _enqueue_hooks
 from fila._calls._batches import Batches, BatchSize
-from fila._calls._enqueue_across import OWN_QUEUES, Across
+from fila._calls._enqueue_across import Across
 from fila._calls._member_changes import note_seen_voters
 from fila._calls._schedule_calls import ScheduleCalls
 from fila._calls._set_calls import SetCalls
@@ -69,7 +69,7 @@ def checked_message(task: NewTask) -> queue_pb2.NewTask:
 
 def _fits_in_batch(request: Any) -> bool:
     return (isinstance(request, queue_pb2.EnqueueRequest) and not request.temporary_queue
-            and request.queue != OWN_QUEUES and request.ByteSize() <= LARGE_BYTES)
+            and request.queue != OWN_QUEUES and not request.task.queue and request.ByteSize() <= LARGE_BYTES)
 
 
 def _wait_of(request: Any) -> float:

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Callable, Dict, List, Sequence, Tuple, Union, cast
 
 from fila._base import _arguments
-from fila._base._steps import Steps
+from fila._base._steps import OWN_QUEUES, Steps
 from fila._calls import _enqueue_hooks
 from fila._calls._batches import BATCH_TASKS, Batches, BatchSize
 from fila._calls._held_tasks import Item
@@ -14,8 +14,6 @@ from fila.errors import Error, Invalid
 from fila.hooks import Edit, Enqueue, Hook
 from fila.tasks import Receipt, receipt_of
 from fila.v1 import queue_pb2
-
-OWN_QUEUES = "-"
 
 
 def _split(pairs: object, encode: Callable[[int, object], object]) -> Tuple[List[str], List[object]]:

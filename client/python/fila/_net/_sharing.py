@@ -1,8 +1,8 @@
-"""Lets concurrent enqueues for one queue share a request. client/go/sharing.go has the same rules.
+"""Lets concurrent enqueues share a request, whatever their queues. client/go/sharing.go does the same.
 
 While two tasks or more are on their way, further ones gather in a batch. It leaves when the others are answered, when
 it is full, or after a few milliseconds. So one or two callers never wait, and a distant cluster costs no second round
-trip. The first caller of a batch keeps its time.
+trip. The first caller of a batch keeps its time. A task does not wait behind a flood of one other queue.
 
 Only a call's first try is shared. A caller that gets no receipt goes on alone, and so gets the errors of Enqueue.
 """
@@ -17,10 +17,10 @@ import functools
 import math
 import os
 import threading
-from typing import Callable, Dict, List, Optional, Tuple
+from typing import Callable, Dict, List, Optional, Set, Tuple
 
 from fila._base import _clock
-from fila._base._steps import Answer, Cancel, Outcome, SharedTry, Try
+from fila._base._steps import OWN_QUEUES, Answer, Cancel, Outcome, SharedTry, Try
 from fila._base._thread_waits import Alarm, await_report, block_for_report
 from fila._net._wire import Wire, rest_of
 from fila.errors import Failure, Unavailable
@@ -33,7 +33,7 @@ GATHER_SECONDS = 0.00025
 AHEAD_LEAST, AHEAD_MOST = 16, 100
 
 Loop = Optional[asyncio.AbstractEventLoop]  # None for threads
-Key = Tuple[Wire, Loop, str, str, str]  # with the node, its cluster and the queue
+Key = Tuple[Wire, Loop, str, str]  # with the node and its cluster
 Member = Callable[[Optional[Outcome]], None]  # reports to a caller. None: nothing was done, so try it alone
 
 _lock = threading.RLock()  # a signal handler can enqueue too
@@ -42,9 +42,9 @@ _lines: Dict[Key, _Line] = {}  # that have tasks
 
 def call(wire: Wire, step: Try) -> Outcome:
     """As wire.call()."""
-    began, key = _clock.now(), (wire, None, step.node, step.cluster, step.request.queue)
+    began, key = _clock.now(), (wire, None, step.node, step.cluster)
     with _lock:
-        own = _line(key).go_ahead()
+        own = _line(key).go_ahead(step.request.queue)
     outcome: Optional[Outcome] = None
     if not own:
         alarms: List[Alarm] = []
@@ -62,7 +62,7 @@ async def call_on_loop(wire: Wire, step: Try) -> Outcome:
     began, loop = _clock.now(), asyncio.get_running_loop()
     ended: asyncio.Future[Optional[Outcome]] = loop.create_future()
     alarms: List[Alarm] = []
-    leave = _join((wire, loop, step.node, step.cluster, step.request.queue), step, alarms,
+    leave = _join((wire, loop, step.node, step.cluster), step, alarms,
                   lambda outcome: None if ended.done() else ended.set_result(outcome))
     timer = loop.call_later(*alarms[0]) if alarms else None
     try:
@@ -95,25 +95,28 @@ def _join(key: Key, step: Try, alarms: List[Alarm], member: Member) -> Cancel:
 
 
 class _Line:
-    """The requests for one queue. Call go_ahead(), add() and ahead() with the lock."""
+    """The requests for one node. Call go_ahead(), add() and ahead() with the lock."""
 
     def __init__(self, key: Key) -> None:
         self.key = key
         self._sent: List[_Batch] = []  # and not answered, oldest first
         self._next = _Batch(self)
 
-    def go_ahead(self) -> Optional[_Batch]:
+    def go_ahead(self, queue: str) -> Optional[_Batch]:
         """Counts a task that its caller sends itself, unless it has to wait."""
-        return None if self._next.members or self._is_busy() else self._take()
+        if (self._next.members or self._is_busy()) and not self._is_flooded_by_another(queue):
+            return None
+        self._sent.append(_Batch(self))
+        self._sent[-1].queues.add(queue)
+        return self._sent[-1]
 
     def add(self, step: Try, member: Member) -> Tuple[_Batch, bool]:
         """Returns the member's batch, and whether to send it now."""
+        if own := self.go_ahead(step.request.queue):
+            own.add(step, member)
+            return own, True
         batch = self._next
-        if not batch.members:  # earlier ones may have left
-            batch.bytes, batch.deadline = 0, math.inf
-        batch.members[member] = step.request
-        batch.bytes += step.request.ByteSize()
-        batch.deadline = min(batch.deadline, _clock.now() + step.timeout)
+        batch.add(step, member)
         if batch.bytes < BATCH_BYTES and len(batch.members) < BATCH_TASKS and self._is_busy():
             return batch, False
         return self._take(), True
@@ -148,6 +151,14 @@ class _Line:
     def _is_busy(self) -> bool:
         return self.ahead() > 1
 
+    def _is_flooded_by_another(self, queue: str) -> bool:
+        """Whether the tasks that wait and those ahead are all for one queue, and not for this one."""
+        queues = self._next.queues if self._next.members else set()
+        if queue in queues or len(queues) > 1:
+            return False
+        queues = queues.union(*(batch.queues for batch in self._sent[-2:]))
+        return len(queues) == 1 and queue not in queues
+
     def _take(self) -> _Batch:
         batch, self._next = self._next, _Batch(self)
         self._sent.append(batch)
@@ -160,9 +171,18 @@ class _Batch:
     def __init__(self, line: _Line) -> None:
         self.line = line
         self.members: Dict[Member, queue_pb2.EnqueueRequest] = {}
+        self.queues: Set[str] = set()
         self.bytes = 0
         self.deadline = math.inf  # the earliest; callers with more time then go on alone
         self._cancel: Optional[Cancel] = None
+
+    def add(self, step: Try, member: Member) -> None:
+        if not self.members:  # earlier ones may have left
+            self.queues, self.bytes, self.deadline = set(), 0, math.inf
+        self.members[member] = step.request
+        self.queues.add(step.request.queue)
+        self.bytes += step.request.ByteSize()
+        self.deadline = min(self.deadline, _clock.now() + step.timeout)
 
     def leave(self, member: Member) -> None:
         self.members.pop(member, None)
@@ -182,8 +202,10 @@ class _Batch:
         self._start()
 
     def _start(self) -> None:
-        wire, loop, node, cluster, queue = self.line.key
+        wire, loop, node, cluster = self.line.key
         members = self.members.copy()
+        if len(self.queues) > 1:  # queue by queue, which costs a node the least
+            members = dict(sorted(members.items(), key=lambda item: item[1].queue or "default"))
 
         def report(outcome: Outcome) -> None:
             if not loop:
@@ -192,9 +214,7 @@ class _Batch:
                 loop.call_soon_threadsafe(self.end, list(members), outcome)
 
         try:
-            own = list(members.values())
-            request = own[0] if len(own) == 1 else queue_pb2.EnqueueBatchRequest(
-                queue=queue, tasks=[each.task for each in own])
+            request = _request_for(list(members.values()))
             self._cancel = wire.start(SharedTry(node, request, self.deadline - _clock.now(), cluster), report)
         except Exception as error:  # such as an unreadable token file
             report(error)
@@ -208,6 +228,18 @@ class _Batch:
             loop.call_soon(self.line.release, self, outcome)
         else:
             self.line.release(self, outcome)
+
+
+def _request_for(own: List[queue_pb2.EnqueueRequest]) -> object:
+    """They are sorted by queue."""
+    if len(own) == 1:
+        return own[0]
+    request = queue_pb2.EnqueueBatchRequest(queue=own[0].queue, tasks=[each.task for each in own])
+    if own[0].queue != own[-1].queue:
+        request.queue = OWN_QUEUES
+        for task, each in zip(request.tasks, own):
+            task.queue = each.queue or "default"
+    return request
 
 
 def _split(outcome: Outcome, tasks: int) -> List[Optional[Outcome]]:
