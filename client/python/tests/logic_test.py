@@ -25,7 +25,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 import fila
 from fila import _settings, _worker, errors, tasks
 from fila._base import _steps
-from fila._calls import _calls
+from fila._calls import _calls, _wait_limit
 from fila._net import _process, _roster, _route
 from fila._net._connection import Connection
 from fila._work import _run, _settlement, _signals
@@ -456,7 +456,7 @@ class Results(unittest.TestCase):
 
     def test_are_polled_once_too_many_calls_wait(self):
         cluster, calls = Cluster(), calls_to(NODES)
-        calls._waits.update(range(_calls.WAITS_MOST))
+        calls._waits._at_nodes.update(range(_wait_limit.WAITS_MOST))
         cluster.answers = [queue_pb2.WaitTaskResponse(), queue_pb2.WaitTaskResponse(end=queue_pb2.TASK_END_DONE)]
         cluster.carry_out(calls.wait(fila.Receipt("mail", "7"), 60))
         self.assertEqual([request.HasField("wait") for _, request in cluster.asked], [False, False])

@@ -24,7 +24,9 @@ os.environ["FILAD"] = str(FILAD)
 import fila.aio
 import fila.testing
 from album_test import Album  # noqa: F401
-from fila._calls import _set_calls, _warnings
+from fila._base._steps import Try
+from fila._calls import _set_calls, _wait_limit, _warnings
+from fila._net import _wire
 from fila.v1 import queue_pb2, schedule_pb2, set_pb2
 
 PROGRAMS = os.environ | {"PYTHONPATH": str(TOP / "client/python"), "PYTHONDONTWRITEBYTECODE": "1"}
@@ -199,6 +201,37 @@ class SetsWithoutNodes(unittest.TestCase):
         self.cluster.answers = [logic_test.status("UNAVAILABLE"), logic_test.status("NOT_FOUND", "SET_NOT_FOUND")]
         self.cluster.carry_out(self.calls.sets.delete("album"))
         self.assertEqual(self.asked(), ["DeleteSetRequest"] * 2)
+
+    def wait(self, *states: str, name: object = "album") -> list[int]:
+        """Returns how many seconds each call has asked the node to wait."""
+        self.cluster.answers = [set_pb2.GetSetResponse(set={"state": f"SET_STATE_{each}"}) for each in states]
+        self.assertEqual(self.cluster.carry_out(self.calls.sets.wait(name, None)).state, "finished")
+        return [request.wait.seconds for _, request in self.cluster.asked]
+
+    def test_a_wait_is_at_the_node_and_has_time_for_that(self) -> None:
+        with mock.patch.object(self.cluster, "perform", wraps=self.cluster.perform) as perform:
+            self.assertEqual(self.wait("FINISHED"), [_wait_limit.WAIT_SECONDS])
+        self.assertGreater(perform.call_args.args[0].timeout, _wait_limit.WAIT_SECONDS)
+
+    def test_a_wait_does_not_spin_if_the_node_answers_early(self) -> None:
+        began = self.cluster.now
+        self.wait(*["CLOSED"] * 20, "FINISHED")
+        self.assertGreater(self.cluster.now - began, 10)
+
+    def test_a_wait_counts_towards_the_limit_of_all_waits(self) -> None:
+        task_wait = self.calls.wait(fila.Receipt("mail", "7"), None)
+        self.addCleanup(task_wait.close)
+        next(task_wait)
+        with mock.patch.object(_wait_limit, "WAITS_MOST", 1):
+            self.assertEqual(self.wait("FINISHED"), [0])
+
+    def test_a_wait_first_looks_whether_the_set_of_an_outbox_has_come(self) -> None:
+        with mock.patch("fila._base._outbox_memory.sets.queues_of", return_value=["next"]):
+            self.assertEqual(self.wait("OPEN", "FINISHED"), [0, _wait_limit.WAIT_SECONDS])
+
+    def test_only_a_wait_takes_a_connection_for_waits(self) -> None:
+        requests = set_pb2.GetSetRequest(), set_pb2.GetSetRequest(wait={"seconds": 1})
+        self.assertEqual([_wire._lane_of(Try("a:1", each, 1)) for each in requests], [_wire.SMALL, _wire.WAITING])
 
     def test_a_handler_can_report_without_a_worker(self):
         task = fila.Task("q", "1", b"")

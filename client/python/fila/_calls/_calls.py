@@ -10,7 +10,7 @@ import copy
 import dataclasses
 import logging
 import random
-from typing import Any, Callable, Iterable, List, Optional, Sequence, Set, Tuple, Union
+from typing import Any, Callable, Iterable, List, Optional, Sequence, Tuple, Union
 
 from fila._base import _arguments, _clock, _outbox_memory
 from fila._base._ids import FIRST_REQUEST, new_id
@@ -23,7 +23,7 @@ from fila._calls._schedule_calls import ScheduleCalls
 from fila._calls._set_calls import SetCalls
 from fila._calls._status_call import get_status
 from fila._calls._traces import drop_invalid_traces
-from fila._calls._wait_limit import WaitLimit
+from fila._calls._wait_limit import WaitLimit, Waits
 from fila._calls._warnings import log_warnings
 from fila._net._route import Route
 from fila.errors import Error, Failure, NotDone, NotFound, TaskFailed
@@ -34,10 +34,7 @@ from fila.v1 import queue_pb2, schedule_pb2, set_pb2
 
 TRY_SECONDS = 10.0  # then another node is asked, with twice the time
 LEAST_SECONDS = 0.05  # a try with less time is not worth it
-WAIT_SECONDS = 20.0  # for one call that waits
 WAIT_SECONDS_MOST = 60.0  # a node refuses a longer wait
-WAITS_MOST = 4000  # at a node at the same time; it allows 8,192 calls from one address
-POLL_SECONDS = 5.0  # between the calls of the other waits
 PAUSE_FIRST, PAUSE_MOST = 0.01, 0.5
 HELD_SECONDS = 0.02  # between two looks at whether a held call can go on
 WARNINGS_APART_SECONDS = 10.0  # however many calls have to wait
@@ -74,7 +71,7 @@ def _fits_in_batch(request: Any) -> bool:
 
 def _wait_of(request: Any) -> float:
     """How long the node may take on purpose."""
-    if not isinstance(request, (queue_pb2.DequeueRequest, queue_pb2.WaitTaskRequest)):
+    if not isinstance(request, (queue_pb2.DequeueRequest, queue_pb2.WaitTaskRequest, set_pb2.GetSetRequest)):
         return 0.0
     seconds: float = request.wait.seconds + request.wait.nanos / 1e9
     return seconds if 0 < seconds <= WAIT_SECONDS_MOST else 0.0
@@ -115,11 +112,11 @@ class Calls:
         self.servers = frozenset(servers)
         self.timeout = timeout
         self.hooks = hooks
-        self.sets = SetCalls(self.call, hooks, timeout)
+        self._waits = Waits(self.call)
+        self.sets = SetCalls(self.call, self._waits, hooks, timeout)
         self.schedules = ScheduleCalls(self.call)
         self._route = Route(servers, may_call)
         self._batch_size = BatchSize(timeout)
-        self._waits: Set[object] = set()
         self._quiet_until = 0.0
 
     def call(self, request: Any, *, timeout: Optional[float] = None, own_ids: bool = False) -> Steps[Any]:
@@ -219,7 +216,7 @@ class Calls:
         written = _outbox_memory.chosen_ids.of(request.queue or "default", request.task_id)
         while True:
             try:
-                response = yield from self._wait_once(request, limit)
+                response = yield from self._waits.ask(request, limit)
             except NotFound as missing:
                 if not may_be_a_row:
                     raise
@@ -243,22 +240,7 @@ class Calls:
                 raise TaskFailed(f"task {receipt.task_id} was cancelled{why}", reason="CANCELLED")
             if not limit.left:
                 raise NotDone(f"task {receipt.task_id} has not ended within {limit.seconds:g} s")
-
-    def _wait_once(self, request: queue_pb2.WaitTaskRequest, limit: WaitLimit) -> Steps[Any]:
-        def ask(timeout: float, wait: float) -> Steps[Any]:
-            request.wait.CopyFrom(duration(wait))
-            return self.call(request, timeout=timeout)
-
-        if len(self._waits) >= WAITS_MOST:
-            yield Pause(min(limit.left, POLL_SECONDS * random.uniform(0.5, 1.0)))
-            request.ClearField("wait")
-            return (yield from limit.call(lambda timeout, _: self.call(request, timeout=timeout)))
-        place = object()
-        self._waits.add(place)
-        try:
-            return (yield from limit.call(ask, WAIT_SECONDS))
-        finally:
-            self._waits.remove(place)
+            yield from limit.pause()
 
     def _final(self, failure: Failure, maybe_done: bool, seconds: float) -> Error:
         """The error for the caller, who needs to know about all tries."""

@@ -7,7 +7,7 @@ from typing import Any, Callable, Dict, List, Optional, Sequence, Union
 from fila._base import _arguments, _outbox_memory
 from fila._base._steps import Steps
 from fila._calls import _enqueue_hooks
-from fila._calls._wait_limit import ROW_SECONDS, WaitLimit
+from fila._calls._wait_limit import ROW_SECONDS, WaitLimit, Waits
 from fila.errors import Conflict, NotDone, NotFound, SetFailed
 from fila.hooks import Edit, Enqueue, Hook
 from fila.sets import AnySet, OutboxSet, SetMember, TaskSet
@@ -71,7 +71,8 @@ def _has_arrived(wanted: OutboxSet, response: set_pb2.GetSetResponse) -> bool:
 class SetCalls:
     """Threads can share it."""
 
-    def __init__(self, call: Callable[..., Steps[Any]], hooks: Sequence[Hook], timeout: float) -> None:
+    def __init__(self, call: Callable[..., Steps[Any]], waits: Waits, hooks: Sequence[Hook], timeout: float) -> None:
+        self._waits = waits
         self._timeout = timeout
         self._hooks = hooks
         self._call = call
@@ -134,7 +135,8 @@ class SetCalls:
         limit = WaitLimit(timeout, self._timeout)
         while True:
             try:
-                response = yield from limit.call(lambda seconds, _: self._call(request, timeout=seconds))
+                # Only a look can tell a set that has yet to come from one that is deleted during the wait.
+                response = yield from (self._waits.look if may_be_a_row else self._waits.ask)(request, limit)
                 if isinstance(which, OutboxSet):
                     _refuse_earlier_set(which, response)
             except NotFound as missing:
@@ -142,7 +144,7 @@ class SetCalls:
                     raise
                 yield from limit.await_row(f"set {name}", missing)
                 continue
-            may_be_a_row = False
+            has_waited, may_be_a_row = not may_be_a_row, False
             found = _set_of(response.set)
             if found.state == "finished":
                 return found
@@ -155,7 +157,8 @@ class SetCalls:
             if not limit.left:
                 raise NotDone(f"set {found.name} has not finished within {limit.seconds:g} s: it is {found.state}, "
                               f"with {found.pending} pending")
-            yield from limit.pause()
+            if has_waited:
+                yield from limit.pause()
 
     def next_members(self, request: set_pb2.ListSetMembersRequest) -> Steps[List[SetMember]]:
         """One page, which can be empty. It moves the request on; after the last page, that has no token."""

@@ -1,15 +1,19 @@
-"""The timeout of a wait for a task or a set. It also holds while no node answers."""
+"""The calls of a wait for a task or a set, and its timeout. That also holds while no node answers."""
 
 from __future__ import annotations
 
 import math
+import random
 from typing import Any, Callable, Optional, Set
 
 from fila._base import _arguments, _clock
 from fila._base._steps import Pause, Steps
 from fila.errors import NotDone, NotFound, Unavailable
-from fila.tasks import Seconds
+from fila.tasks import Seconds, duration
 
+WAIT_SECONDS = 20.0  # for one call that waits
+WAITS_MOST = 4000  # at a node at the same time; it allows 8,192 calls from one address
+POLL_SECONDS = 5.0  # between the calls of the other waits
 ANSWER_SECONDS = 1.0  # beyond the timeout, for the last answer to arrive
 CROWD_SECONDS = 0.002  # more for each other wait of this process, whose calls can be ahead
 ROW_SECONDS = 60.0  # for a row of an outbox to reach the cluster
@@ -28,6 +32,7 @@ class WaitLimit:
         self._began = _clock.now()
         self._until = self._began + self.seconds
         self._pause = POLL_FIRST
+        self._asked_at = self._began
         self._call_timeout = call_timeout
 
     @property
@@ -40,9 +45,11 @@ class WaitLimit:
         return _clock.now() - self._began <= ROW_SECONDS
 
     def pause(self) -> Steps[None]:
-        """Between two looks; longer each time."""
-        yield Pause(min(self._pause, self.left))
+        """Between two calls; longer each time. The time that the last one has waited at the node counts."""
+        seconds = min(self._asked_at + self._pause - _clock.now(), self.left)
         self._pause = min(self._pause * 1.5, POLL_MOST)
+        if seconds > 0:
+            yield Pause(seconds)
 
     def pause_for_row(self, what: str) -> Steps[None]:
         if not self.left:
@@ -60,6 +67,7 @@ class WaitLimit:
     def call(self, call: Callable[[float, float], Steps[Any]], wait_most: float = 0.0) -> Steps[Any]:
         """`call` gets its timeout, and how long the node can wait on top."""
         _calling.add(self)
+        self._asked_at = _clock.now()
         try:
             while True:
                 wait, spare = min(self.left, wait_most), _spare_seconds()
@@ -74,6 +82,34 @@ class WaitLimit:
                                              reason=error.reason, metadata=error.metadata) from None
         finally:
             _calling.discard(self)
+
+
+class Waits:
+    """Those of one client. Threads can share it."""
+
+    def __init__(self, call: Callable[..., Steps[Any]]) -> None:
+        self._call = call
+        self._at_nodes: Set[WaitLimit] = set()
+
+    def ask(self, request: Any, limit: WaitLimit) -> Steps[Any]:
+        """Makes a WaitTask or a GetSet that waits at the node. The answer can come before the end all the same."""
+        def call(timeout: float, wait: float) -> Steps[Any]:
+            request.wait.CopyFrom(duration(wait))
+            return self._call(request, timeout=timeout)
+
+        if len(self._at_nodes) >= WAITS_MOST:
+            yield Pause(min(limit.left, POLL_SECONDS * random.uniform(0.5, 1.0)))
+            return (yield from self.look(request, limit))
+        self._at_nodes.add(limit)
+        try:
+            return (yield from limit.call(call, WAIT_SECONDS))
+        finally:
+            self._at_nodes.remove(limit)
+
+    def look(self, request: Any, limit: WaitLimit) -> Steps[Any]:
+        """The same, but the node answers at once."""
+        request.ClearField("wait")
+        return limit.call(lambda timeout, _: self._call(request, timeout=timeout))
 
 
 def _spare_seconds() -> float:

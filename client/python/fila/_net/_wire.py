@@ -24,7 +24,7 @@ from fila._base._thread_waits import block_thread
 from fila._net._connection import CLIENT_CLOSED, Connection
 from fila._settings import Settings
 from fila.errors import Failure, no_answer, wrong_cluster
-from fila.v1 import admin_pb2, cluster_pb2
+from fila.v1 import admin_pb2, cluster_pb2, set_pb2
 
 TICK_SECONDS = 0.1
 QUIET_SECONDS = 1.0  # until a silent node is asked; and at least, until the other nodes are
@@ -326,6 +326,8 @@ class GrpcWire(Wire):
 def _lane_of(step: Try) -> str:
     request = step.request
     if isinstance(step, SharedTry):  # its callers' tasks are small, however many they are
+        return SMALL
+    if isinstance(request, set_pb2.GetSetRequest) and not request.HasField("wait"):
         return SMALL
     if "wait" in request.DESCRIPTOR.fields_by_name:
         return WAITING

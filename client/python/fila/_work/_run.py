@@ -19,6 +19,7 @@ from typing import Any, Awaitable, Callable, Dict, Iterable, List, Optional, Seq
 from fila._base import _arguments, _clock
 from fila._base._ids import new_id
 from fila._calls import _calls
+from fila._calls._wait_limit import WAIT_SECONDS
 from fila._work import _checkpoints, _databases, _handler_hooks, _policy, _signals
 from fila._work._group_speeds import SLOW_SECONDS
 from fila._work._handlers import UNBEGUN, Attempt, Handlers, Starts, forget_traceback, keeps_place
@@ -320,7 +321,7 @@ class _Shift:
         """Leases tasks, and begins them."""
         self._take_outdated, asked_at = False, _clock.now()
         request = queue_pb2.DequeueRequest(
-            queue=self._worker.queue, max_tasks=wanted, prefetch=prefetch, wait=duration(_calls.WAIT_SECONDS),
+            queue=self._worker.queue, max_tasks=wanted, prefetch=prefetch, wait=duration(WAIT_SECONDS),
             lease_duration=duration(self._own_lease or 0), worker_id=self._name, worker_info=self._info, request_id=new_id())
         call = asyncio.ensure_future(self._carry_out(self._calls.timed_call(request, is_held=self._settler.is_late)))
         call.add_done_callback(lambda _: self._changed.set())
