@@ -19,6 +19,7 @@ sys.path.append(f"{sys.path[0]}/../../../tests")
 
 from harness import PATIENCE_SECONDS, main, wait_until
 from harness.cluster import Cluster
+from lingering import Lingering  # noqa: F401
 from outcomes import StackTraces, Statuses  # noqa: F401 (main() runs them)
 from reports import Reports  # noqa: F401
 

@@ -12,6 +12,7 @@ import grpc
 from fila import _settings
 from fila._base import _clock
 from fila._base._steps import Answer, Cancel, Outcome, Report, Try, method_of
+from fila._net._linger import Linger
 from fila.errors import Denied, Failure, Unavailable, no_answer
 from fila.v1 import broadcast_pb2
 
@@ -38,6 +39,8 @@ class Connection:
         self.calls: Dict[object, Optional[Report]] = {}  # in progress
         self._settings = settings
         self._node = node
+        self._linger = Linger()
+        self._methods: Dict[type, Any] = {}  # by the class of their requests
         self._failed = False
         self._closed = ""  # why
         self._key_pair = settings.key_pair()
@@ -82,14 +85,18 @@ class Connection:
         def ended(call: Any) -> None:
             ok = call.code() == grpc.StatusCode.OK
             end(self._answer(call.result(), call) if ok else self._failure(call, answers, metadata))
+            if has_returned:  # or else this may be the caller's thread
+                self._linger.wait(lambda: not self.calls and not self._closed)
 
-        self.calls[key] = report
+        self.calls[key], has_returned = report, False
         try:
             call = self._method(step).future(step.request, _clock.GrpcTimeout(step.timeout), metadata)
         except (grpc.RpcError, ValueError) as error:
             end(self._failure(error, answers, metadata))
             return lambda: None
+        self._linger.end()
         call.add_done_callback(ended)
+        has_returned = True
         return lambda: call.cancel()
 
     def listen(self, step: Try) -> Iterator[broadcast_pb2.ListenResponse]:
@@ -108,6 +115,7 @@ class Connection:
         if self._closed:
             return
         self._closed = why
+        self._linger.end()
         if why == CLIENT_CLOSED and not self.calls:
             self._channel.close()
             return
@@ -124,8 +132,11 @@ class Connection:
             self.close(f"the connection to {self._node} failed")
 
     def _method(self, step: Try) -> Any:
-        path, response = method_of(step.request)
-        return self._channel.unary_unary(path, type(step.request).SerializeToString, response.FromString)
+        kind = type(step.request)
+        if kind not in self._methods:
+            path, response = method_of(step.request)
+            self._methods[kind] = self._channel.unary_unary(path, kind.SerializeToString, response.FromString)
+        return self._methods[kind]
 
     def _metadata(self, step: Try) -> Any:
         return self._settings.metadata() + ((("fila-cluster", step.cluster),) if step.cluster else ())

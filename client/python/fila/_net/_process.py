@@ -13,7 +13,7 @@ from typing import List, Optional
 from fila._base._steps import Cancel, Outcome, Report, Try
 from fila._base._thread_waits import block_for_report, may_be_in_greenlet
 from fila._base._threads import threads_are_real
-from fila._net import _connection
+from fila._net import _connection, _linger
 from fila._net._relay import Helper
 from fila._net._wire import GrpcWire, Wire
 from fila._settings import Settings
@@ -72,6 +72,7 @@ def _live_helper() -> Helper:
 
 
 def _before_fork() -> None:
+    _linger.hold()
     if _connection.used:
         with contextlib.suppress(OSError):
             _open_before_fork[:] = map(int, os.listdir("/dev/fd"))
@@ -94,6 +95,7 @@ def _reserve_closed_descriptors() -> None:
 
 def _after_fork() -> None:
     global _forked_after_use, _helper
+    _linger.release_all()
     if _connection.used:
         _reserve_closed_descriptors()
     if _helper:
@@ -107,4 +109,4 @@ def _after_fork() -> None:
 
 
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(before=_before_fork, after_in_child=_after_fork)
+    os.register_at_fork(before=_before_fork, after_in_parent=_linger.release, after_in_child=_after_fork)
