@@ -7,6 +7,7 @@
 #include "common/text/cut_text.h"
 #include "fila/v1/cluster.pb.h"
 #include "fila/v1/queue.pb.h"
+#include "fila/v1/set.pb.h"
 #include "google/protobuf/descriptor.h"
 #include "grpcpp/impl/codegen/proto_utils.h"
 #include "server/frontend/shared/access/authorization.h"
@@ -45,12 +46,16 @@ google::protobuf::Duration* WaitOf(google::protobuf::Message* request) {
     return typed != nullptr && (typed->wait().seconds() > 0 || typed->wait().nanos() > 0) ? typed->mutable_wait()
                                                                                           : nullptr;
   };
-  google::protobuf::Duration* const wait = of(dynamic_cast<v1::DequeueRequest*>(request));
-  return wait != nullptr ? wait : of(dynamic_cast<v1::WaitTaskRequest*>(request));
+  if (auto* const dequeue = dynamic_cast<v1::DequeueRequest*>(request)) return of(dequeue);
+  if (auto* const set = dynamic_cast<v1::GetSetRequest*>(request)) return of(set);
+  return of(dynamic_cast<v1::WaitTaskRequest*>(request));
 }
 
 bool HasNothing(const google::protobuf::Message& response) {
   if (const auto* const dequeue = dynamic_cast<const v1::DequeueResponse*>(&response)) return dequeue->tasks().empty();
+  if (const auto* const got = dynamic_cast<const v1::GetSetResponse*>(&response)) {
+    return got->set().state() != v1::SET_STATE_FINISHED && got->set().state() != v1::SET_STATE_FAILED;
+  }
   return dynamic_cast<const v1::WaitTaskResponse&>(response).end() == v1::TASK_END_UNSPECIFIED;
 }
 
@@ -68,7 +73,8 @@ void Call::Start(MessagePtr request, PayloadForm form) {
   const std::function<void()> give_up = [call = weak_from_this()] {
     if (const std::shared_ptr<Call> open = call.lock()) open->GiveUp();
   };
-  if (reply_ != nullptr) reply_->WaitFor(Waits(method_) ? give_up : nullptr);
+  const bool leases = dynamic_cast<const v1::DequeueRequest*>(request_.get()) != nullptr;
+  if (reply_ != nullptr) reply_->WaitFor(waits_ || leases ? give_up : nullptr);
   if (!from_.authorization.empty()) context_.AddMetadata("authorization", from_.authorization);
   if (!from_.certificate.empty()) context_.AddMetadata(api::kForwardedCertificate, from_.certificate);
   context_.AddMetadata(api::kForwardedAddress, from_.address);
@@ -76,7 +82,7 @@ void Call::Start(MessagePtr request, PayloadForm form) {
   if (!from_.cluster.empty()) context_.AddMetadata("fila-cluster", from_.cluster);
   bool own = false;
   grpc::GenericSerialize<grpc::ProtoBufferWriter, google::protobuf::Message>(*request_, &bytes_, &own);
-  if (!Waits(method_)) request_.reset();
+  if (!leases) request_.reset();
   stream_ = env_.stub.PrepareCall(&context_, absl::StrCat("/", method_.service()->full_name(), "/", method_.name()),
                                   &env_.queue);
   stream_->StartCall(this);
@@ -182,7 +188,7 @@ void Call::OnFinished() {
     return reply_->Send({.content_type = "text/event-stream", .body = "", .headers = {{"Cache-Control", "no-store"}}});
   }
   if (too_many_ && HasNothing(*response_)) return RefuseWait();
-  if (Waits(method_)) reply_->WaitFor(GiveBack());
+  if (request_ != nullptr) reply_->WaitFor(GiveBack());
   reply_->Send(Stamped({.content_type = "application/json",
                         .body = ToJson(*response_, form_) + "\n",
                         .headers = {{"Cache-Control", "no-store"}},

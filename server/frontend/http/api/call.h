@@ -80,7 +80,7 @@ class Call : public std::enable_shared_from_this<Call> {
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream_;
   std::shared_ptr<Call> self_;
   Step step_ = Step::kStart;
-  MessagePtr request_;  // null once it is sent, unless the call waits
+  MessagePtr request_;  // null once it is sent, unless it is a dequeue
   grpc::ByteBuffer bytes_;
   connections::Share share_;                 // of the response
   connections::Quota* converter_ = nullptr;  // null: the response is small

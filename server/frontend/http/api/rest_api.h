@@ -19,7 +19,7 @@ namespace fila::rest {
 class RestApi {
  public:
   // `channel` leads to the gRPC services in this process. `access` null: everybody has all permissions.
-  // `waiting_max` calls can wait for tasks or events at the same time, so that they leave connections for others.
+  // `waiting_max` calls can wait for tasks, sets or events at the same time, so that they leave connections for others.
   // Further ones get what is ready, or else an error.
   static std::unique_ptr<RestApi> Make(std::shared_ptr<grpc::Channel> channel, const security::Access* access,
                                        size_t waiting_max);

@@ -148,10 +148,6 @@ const MethodDescriptor& MethodOf(const Route& route) {
   return *method;
 }
 
-bool Waits(const MethodDescriptor& method) {
-  return method.server_streaming() || method.input_type()->FindFieldByName("wait") != nullptr;
-}
-
 MessagePtr NewMessage(const Descriptor* type) {
   return MessagePtr(MessageFactory::generated_factory()->GetPrototype(type)->New());
 }

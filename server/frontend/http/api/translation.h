@@ -19,9 +19,6 @@ using MessagePtr = std::unique_ptr<google::protobuf::Message>;
 
 const google::protobuf::MethodDescriptor& MethodOf(const Route& route);
 
-// Whether the method can wait for something to happen, such as a dequeue.
-bool Waits(const google::protobuf::MethodDescriptor& method);
-
 // An empty message of this type.
 MessagePtr NewMessage(const google::protobuf::Descriptor* type);
 

@@ -239,6 +239,26 @@ TEST_F(RestTest, ThoseWhoWaitForTasksLeaveRoomForOthers) {
   EXPECT_EQ(Ask("GET", "/v1/cluster").status, 200);
 }
 
+TEST_F(RestTest, AWaitForASetCountsAndEndsWhenItsClientLeaves) {
+  std::vector<LineSocket> waiting;
+  for (int i = 0; i < 3; ++i) {
+    waiting.push_back(LineSocket::ConnectTo(http_->port()));
+    ASSERT_TRUE(waiting.back().Send("GET /v1/sets/night?wait=30s HTTP/1.1\r\nHost: a\r\n\r\n"));
+  }
+  ASSERT_TRUE(backend_.WaitForAsked(3));
+  EXPECT_EQ(Ask("HEAD", "/v1/cluster/events", "", "Connection: close\r\n").status, 429);
+  for (LineSocket& client : waiting) {
+    client.EndSending();
+    EXPECT_EQ(testing::ReadResponse(&client).status, 0);
+  }
+  LineSocket reader = LineSocket::ConnectTo(http_->port());
+  ASSERT_TRUE(reader.Send("GET /v1/sets/night HTTP/1.1\r\nHost: a\r\n\r\n"));
+  reader.EndSending();
+  ASSERT_TRUE(backend_.WaitForAsked(4));
+  for (size_t call = 0; call < 4; ++call) backend_.Answer(call, api::Ended(CallEnd::kOverloaded));
+  EXPECT_EQ(testing::ReadResponse(&reader).status, 429) << "without a wait, closing one side gives up nothing";
+}
+
 TEST_F(RestTest, ANodeThatCanNotServeOrIsLeavingKeepsNoConnection) {
   backend_.answer_at_once = [](const storage::v1::Command&) { return api::Ended(CallEnd::kNoLeader); };
   EXPECT_THAT(Ask("POST", "/v1/queues/mail/tasks", "{}").head, HasSubstr("Connection: close"));
