@@ -2,14 +2,15 @@
 
 # The parsers whose layers would bring in gRPC, RocksDB or CLI11, which take minutes to compile.
 set(PARSERS
-  frontend/http/api/json_fields.cc frontend/http/api/json_value.cc frontend/http/api/payload_form.cc frontend/http/api/routes.cc
+  frontend/http/api/boost_json.cc frontend/http/api/field_value.cc frontend/http/api/json_answer.cc frontend/http/api/json_fields.cc
+  frontend/http/api/json_string.cc frontend/http/api/json_value.cc frontend/http/api/routes.cc frontend/http/api/wrong_byte.cc
   frontend/http/api/translation.cc frontend/legacy_json/legacy_message.cc frontend/shared/access/methods.cc
   frontend/shared/connections/client_hello.cc queue/rows/enqueue_parser.cc security/auth_file.cc settings/config_file.cc
   settings/config_text.cc settings/node_config.cc settings/setting_kinds.cc settings/setting_table.cc store/snapshot_file.cc)
 list(TRANSFORM PARSERS PREPEND ${CMAKE_SOURCE_DIR}/server/)
 add_library(fuzz_parsers STATIC EXCLUDE_FROM_ALL ${PARSERS})
 target_link_libraries(fuzz_parsers PUBLIC fila_flags fila_server_common fila_journal fila_schedules nlohmann_json::nlohmann_json
-  tomlplusplus::tomlplusplus)
+  Boost::headers tomlplusplus::tomlplusplus)
 
 add_executable(fuzz EXCLUDE_FROM_ALL
   auth_file_fuzz.cc client_hello_fuzz.cc cron_fuzz.cc enqueue_fuzz.cc http_fuzz.cc journal_fuzz.cc journal_script.cc

@@ -88,8 +88,8 @@ LIBRARIES = {
     r"curl/|brotli/|zlib\.h|zstd\.h": ("client/cli/post/",),
     r"utf8\.h": ("common/text/",),
     r"libpq": ("client/cli/outbox/database.cc",),
-    r"nlohmann/": ("client/", "server/frontend/legacy_json/legacy_message.cc", "server/frontend/shared/connections/stream_meter.cc", "server/filad/dashboard.cc", "server/frontend/http/api/openapi.cc", "server/frontend/http/api/json_value.cc"),
-    r"boost/": ("server/frontend/http/server/", "server/frontend/legacy_json/gateway.cc", "server/frontend/legacy_json/session.", "server/frontend/legacy_json/text_dequeue."),
+    r"nlohmann/": ("client/", "server/frontend/legacy_json/legacy_message.cc", "server/frontend/shared/connections/stream_meter.cc", "server/filad/dashboard.cc", "server/frontend/http/api/openapi.cc", "server/frontend/http/api/wrong_byte.cc"),
+    r"boost/": ("server/frontend/http/server/", "server/frontend/http/api/boost_json.cc", "server/frontend/http/api/json_value.cc", "server/frontend/legacy_json/gateway.cc", "server/frontend/legacy_json/session.", "server/frontend/legacy_json/text_dequeue."),
     r"systemd/": ("server/filad/service_reporter.cc",),
     r"prometheus/": ("server/metrics/text.cc",),
 }

@@ -11,4 +11,8 @@ file(GLOB ALGORITHM_TESTS ${CMAKE_CURRENT_SOURCE_DIR}/server/algorithms/*_test.c
 set_source_files_properties(${ALGORITHM_TESTS} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # This one includes the entry, whose names the other tests of the API use for their own helpers.
 set_source_files_properties(server/frontend/grpc/api_entry_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# These have the names of the conversion that they check.
+target_sources(unit_tests PRIVATE server/frontend/http/plain_conversion.cc)
+set_source_files_properties(server/frontend/http/conversion_test.cc server/frontend/http/plain_conversion.cc
+  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 fila_compile_quickly(unit_tests)

@@ -10,10 +10,12 @@ add_custom_command(
   DEPENDS ${PUBLIC_PROTO_FILES})
 
 # `fila outbox` reads a row's options with these too.
-fila_layer(NAME fila_rest_json SOURCES json_fields.cc json_value.cc
-  LINK fila_server_common nlohmann_json::nlohmann_json absl::statusor absl::str_format absl::strings)
+fila_layer(NAME fila_rest_json SOURCES boost_json.cc field_value.cc json_fields.cc json_string.cc json_value.cc wrong_byte.cc
+  LINK fila_server_common Boost::headers nlohmann_json::nlohmann_json absl::statusor absl::str_format absl::strings)
+# It must be the first to include Boost.JSON.
+set_source_files_properties(boost_json.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 fila_layer(NAME fila_rest
   SOURCES always_answered.cc call.cc openapi.cc rest_api.cc routes.cc translation.cc ${CMAKE_CURRENT_BINARY_DIR}/public_api.o
-          payload_form.cc page_entry.cc
+          json_answer.cc page_entry.cc
   LINK fila_rest_json fila_requests fila_server_common fila_http fila_services nlohmann_json::nlohmann_json absl::statusor absl::str_format absl::strings)

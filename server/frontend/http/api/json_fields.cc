@@ -1,9 +1,7 @@
 #include "server/frontend/http/api/json_fields.h"
 
 #include <algorithm>
-#include <iterator>
 #include <map>
-#include <memory>
 #include <utility>
 #include <vector>
 
@@ -16,7 +14,7 @@
 #include "absl/strings/strip.h"
 #include "common/text/quoted.h"
 #include "google/protobuf/descriptor.h"
-#include "google/protobuf/util/json_util.h"
+#include "server/frontend/http/api/field_value.h"
 #include "server/frontend/shared/connections/request_parser.h"
 #include "server/frontend/shared/requests/limits.h"
 
@@ -26,6 +24,7 @@ namespace {
 using google::protobuf::Descriptor;
 using google::protobuf::EnumDescriptor;
 using google::protobuf::FieldDescriptor;
+using google::protobuf::Message;
 using Shape = JsonValue::Kind;
 
 constexpr size_t kNameBytesShown = 80;
@@ -51,44 +50,6 @@ std::string FormOf(const FieldDescriptor& field) {
   std::string names = "one of";
   for (int i = 1; i < type->value_count(); ++i) absl::StrAppend(&names, i == 1 ? " " : ", ", type->value(i)->name());
   return names;
-}
-
-// Whether protobuf accepts a message of `type` that has only this member.
-bool Parses(const Descriptor& type, const JsonValue& member) {
-  const std::unique_ptr<google::protobuf::Message> message(
-      google::protobuf::MessageFactory::generated_factory()->GetPrototype(&type)->New());
-  const std::string json = absl::StrCat("{\"", member.key, "\":", WriteJson(member), "}");
-  return google::protobuf::util::JsonStringToMessage(json, message.get()).ok();
-}
-
-// Halves a list that protobuf refuses until only its first wrong value is left. Returns that value's index.
-size_t KeepFirstWrong(const Descriptor& type, JsonValue* list) {
-  size_t index = 0;
-  while (list->children.size() > 1) {
-    const auto middle = list->children.begin() + std::ssize(list->children) / 2;
-    std::vector<JsonValue> second(std::make_move_iterator(middle), std::make_move_iterator(list->children.end()));
-    list->children.erase(middle, list->children.end());
-    if (!Parses(type, *list)) continue;
-    index += list->children.size();
-    list->children = std::move(second);
-  }
-  return index;
-}
-
-// Names the value that protobuf has refused in a checked object. Its own errors quote the value, and their form changes
-// from version to version.
-// NOLINTNEXTLINE(misc-no-recursion): ParseJson bounds the depth
-std::string Explain(const Descriptor& type, const std::string& prefix, JsonValue object) {
-  for (JsonValue& member : object.children) {
-    const FieldDescriptor& field = *type.FindFieldByName(member.key);
-    if (field.is_map() || Parses(type, member)) continue;
-    std::string place = prefix + member.key;
-    if (field.is_repeated()) absl::StrAppend(&place, "[", KeepFirstWrong(type, &member), "]");
-    JsonValue& value = field.is_repeated() ? member.children.front() : member;
-    if (IsValue(field)) return absl::StrCat(place, " must be ", FormOf(field));
-    return Explain(*field.message_type(), place + ".", std::move(value));
-  }
-  return "a value has the wrong form";
 }
 
 bool IsIn(const EnumDescriptor& type, const std::string& text) {
@@ -120,8 +81,16 @@ const FieldDescriptor* BytesField(const Descriptor& type, absl::string_view key,
   return field != nullptr && field->type() == FieldDescriptor::TYPE_BYTES ? field : nullptr;
 }
 
-// Checks the shape of values, and rewrites them into protobuf's plain form. Each function returns false at a problem.
 // NOLINTBEGIN(misc-no-recursion): ParseJson bounds the depth
+bool IsSame(const JsonValue& one, const JsonValue& other) {
+  if (one.key != other.key) return false;
+  if (one.kind == Shape::kBytes && other.kind == Shape::kString) return absl::Base64Escape(one.text) == other.text;
+  if (one.kind == Shape::kString && other.kind == Shape::kBytes) return IsSame(other, one);
+  return one.kind == other.kind && one.text == other.text && std::ranges::equal(one.children, other.children, IsSame);
+}
+
+// Checks the shape of values, and gives them the names and lists of their fields. Each function returns false at a
+// problem.
 class FieldChecker {
  public:
   bool Request(const Descriptor& type, JsonValue* fields) {
@@ -143,6 +112,7 @@ class FieldChecker {
   bool Object(const Descriptor& type, const std::string& prefix, JsonValue* object) {
     const bool alone = object->children.size() == 1;
     std::vector<JsonValue> kept;
+    kept.reserve(std::min(object->children.size(), static_cast<size_t>(type.field_count())));
     for (JsonValue& member : object->children) {
       const FieldDescriptor* const field = Resolve(type, prefix, &member);
       if (field == nullptr) return false;
@@ -151,7 +121,7 @@ class FieldChecker {
       if (alone && type.name() == "TaskFilter") NoteOnlyFilter(place, member);
       if (member.kind == Shape::kNull) continue;
       if (!Field(*field, place, &member)) return false;
-      if (std::find(kept.begin(), kept.end(), member) != kept.end()) continue;
+      if (std::ranges::any_of(kept, [&member](const JsonValue& other) { return IsSame(other, member); })) continue;
       for (const JsonValue& other : kept) {
         if (other.key == member.key) return Fail(place, " is given twice, with different values");
         if (field->containing_oneof() == nullptr) continue;
@@ -164,19 +134,20 @@ class FieldChecker {
     return true;
   }
 
-  // Finds the member's field, and gives it that name. Text or JSON for a field of bytes becomes base64.
+  // Finds the member's field, and gives it that name. Text or JSON for a field of bytes becomes kBytes.
   const FieldDescriptor* Resolve(const Descriptor& type, const std::string& prefix, JsonValue* member) {
     const FieldDescriptor* field = FieldNamed(type, member->key);
     if (const FieldDescriptor* const as_json = BytesField(type, member->key, "_json", "Json")) {
       field = as_json;
-      *member = {.kind = Shape::kString, .text = absl::Base64Escape(WriteJson(*member))};
+      if (member->kind != Shape::kWritten) *member = {.text = WriteJson(*member)};
+      member->kind = Shape::kBytes;
     } else if (const FieldDescriptor* const as_text = BytesField(type, member->key, "_text", "Text")) {
       if (member->kind != Shape::kString && member->kind != Shape::kNull) {
         Fail(prefix + member->key, absl::StrCat(" must be text; ", as_text->name(), "_json takes any JSON"));
         return nullptr;
       }
       field = as_text;
-      member->text = absl::Base64Escape(member->text);
+      if (member->kind == Shape::kString) member->kind = Shape::kBytes;
     }
     if (field == nullptr) {
       Fail(prefix,
@@ -238,6 +209,7 @@ class FieldChecker {
   }
 
   bool One(const FieldDescriptor& field, const std::string& place, JsonValue* value) {
+    if (value->kind == Shape::kBytes) return true;
     if (value->kind == Shape::kObject && field.message_type() != nullptr) {
       return Object(*field.message_type(), place + ".", value);
     }
@@ -255,6 +227,37 @@ class FieldChecker {
   bool has_criterion_ = false;
   std::string problem_;
 };
+
+std::string FillObject(JsonValue* object, Message* message);
+
+// The next two return nothing, or else the rest of a sentence that begins with the place of their value.
+std::string FillOne(const FieldDescriptor& field, JsonValue* value, Message* message) {
+  if (IsValue(field)) return PutValue(field, value, message) ? "" : " must be " + FormOf(field);
+  const std::string problem = FillObject(value, PutMessage(field, message));
+  return problem.empty() ? "" : "." + problem;
+}
+
+std::string FillList(const FieldDescriptor& field, JsonValue* list, Message* message) {
+  for (size_t i = 0; i < list->children.size(); ++i) {
+    JsonValue& item = list->children[i];
+    if (field.is_map()) {
+      PutEntry(field, std::move(item.key), std::move(item.text), message);
+    } else if (const std::string problem = FillOne(field, &item, message); !problem.empty()) {
+      return absl::StrCat("[", i, "]", problem);
+    }
+  }
+  return "";
+}
+
+// Moves the values of a checked object into its message. Returns the first problem, or nothing.
+std::string FillObject(JsonValue* object, Message* message) {
+  for (JsonValue& member : object->children) {
+    const FieldDescriptor& field = *message->GetDescriptor()->FindFieldByName(member.key);
+    const std::string problem = (field.is_repeated() ? FillList : FillOne)(field, &member, message);
+    if (!problem.empty()) return member.key + problem;
+  }
+  return "";
+}
 // NOLINTEND(misc-no-recursion)
 
 }  // namespace
@@ -274,16 +277,12 @@ std::string FieldNames(const Descriptor& type) {
   return names.empty() ? "none" : names;
 }
 
-absl::Status ReadFields(JsonValue fields, absl::string_view inside, google::protobuf::Message* message) {
+absl::Status ReadFields(JsonValue fields, absl::string_view inside, Message* message) {
+  message->Clear();
   FieldChecker checker;
-  std::string problem;
-  if (checker.Request(*message->GetDescriptor(), &fields)) {
-    const auto status = google::protobuf::util::JsonStringToMessage(WriteJson(fields), message);
-    if (status.ok()) return absl::OkStatus();
-    problem = Explain(*message->GetDescriptor(), "", std::move(fields));
-  } else {
-    problem = checker.problem();
-  }
+  const std::string problem =
+      checker.Request(*message->GetDescriptor(), &fields) ? FillObject(&fields, message) : checker.problem();
+  if (problem.empty()) return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat("In the request, ", absl::StripPrefix(problem, absl::StrCat(inside, "."))));
 }

@@ -12,15 +12,20 @@
 namespace fila::rest {
 
 struct JsonValue {
-  // A literal is written as its text is: a number, true or false.
-  enum class Kind { kNull, kLiteral, kString, kList, kObject };
+  enum class Kind {
+    kNull,
+    kLiteral,  // a number, true or false
+    kString,
+    kList,
+    kObject,
+    kWritten,  // a list or object that needs no tree: its text is as from WriteJson
+    kBytes,    // stands for the string that has its text in base64
+  };
 
   Kind kind = Kind::kNull;
   std::string key = {};                  // of a member of an object
-  std::string text = {};                 // of a literal or a string
+  std::string text = {};                 // of all but null, a list and an object
   std::vector<JsonValue> children = {};  // of a list or an object
-
-  friend bool operator==(const JsonValue&, const JsonValue&) = default;
 };
 
 // More than any useful request has.
@@ -29,13 +34,12 @@ inline constexpr size_t kJsonDepthMax = 16;
 // Levels in all, inside a member such as payload_json.
 inline constexpr size_t kPayloadDepthMax = 100;
 
-struct JsonLimits {
-  size_t values = kJsonValuesMax;
-  size_t depth = kJsonDepthMax;
-};
+// Skips a byte-order mark. A list or object under a key that ends in _json or Json becomes kWritten. The message of an
+// error continues a sentence such as "The body …", and quotes nothing.
+absl::StatusOr<JsonValue> ParseJson(absl::string_view text);
 
-// Skips a byte-order mark. The message of an error continues a sentence such as "The body …", and quotes nothing.
-absl::StatusOr<JsonValue> ParseJson(absl::string_view text, JsonLimits limits = {});
+// Whether the text can go into other JSON as it is, and stays within the limits for a payload.
+bool IsJsonPayload(absl::string_view text);
 
 // Without white space. All strings must be UTF-8.
 std::string WriteJson(const JsonValue& value);

@@ -15,7 +15,7 @@
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/descriptor.pb.h"
 #include "server/frontend/http/api/always_answered.h"
-#include "server/frontend/http/api/payload_form.h"
+#include "server/frontend/http/api/json_answer.h"
 #include "server/frontend/http/api/routes.h"
 
 // The public protos with their comments, as protoc describes them. The linker adds the file.

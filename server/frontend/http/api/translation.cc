@@ -11,7 +11,6 @@
 #include "common/text/names.h"
 #include "common/text/quoted.h"
 #include "google/protobuf/descriptor.h"
-#include "google/protobuf/util/json_util.h"
 #include "google/rpc/error_details.pb.h"
 #include "server/frontend/http/api/json_fields.h"
 #include "server/frontend/http/api/json_value.h"
@@ -172,20 +171,6 @@ absl::StatusOr<MessagePtr> ReadRequest(const Match& match, std::string_view quer
     request->GetReflection()->SetString(request.get(), field, value);
   }
   return request;
-}
-
-std::string ToJson(const Message& message, PayloadForm form) {
-  google::protobuf::util::JsonPrintOptions options;
-#if GOOGLE_PROTOBUF_VERSION >= 5026000
-  options.always_print_fields_with_no_presence = true;
-#else
-  options.always_print_primitive_fields = true;
-#endif
-  options.preserve_proto_field_names = true;
-  std::string text;
-  const auto status = google::protobuf::util::MessageToJsonString(message, &text, options);
-  FILA_INVARIANT(status.ok(), "a message that was parsed can be printed");
-  return WithPayloadsAs(form, *message.GetDescriptor(), std::move(text));
 }
 
 int HttpStatus(int code) {

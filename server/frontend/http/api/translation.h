@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "google/protobuf/message.h"
 #include "google/rpc/status.pb.h"
-#include "server/frontend/http/api/payload_form.h"
+#include "server/frontend/http/api/json_answer.h"
 #include "server/frontend/http/api/routes.h"
 #include "server/frontend/http/server/message.h"
 
@@ -26,9 +26,6 @@ MessagePtr NewMessage(const google::protobuf::Descriptor* type);
 // value, which can be a secret. Sets `form` if the query asks for one.
 absl::StatusOr<MessagePtr> ReadRequest(const Match& match, std::string_view query, const std::string& body,
                                        PayloadForm* form = nullptr);
-
-// With the names of the protos, and with fields that have their default value.
-std::string ToJson(const google::protobuf::Message& message, PayloadForm form = PayloadForm::kBase64);
 
 // The HTTP status for a gRPC status code.
 int HttpStatus(int code);
