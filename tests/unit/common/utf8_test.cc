@@ -1,6 +1,7 @@
 // What counts as UTF-8. Nodes of all versions must agree on it, whichever library they were built with.
 #include <gtest/gtest.h>
 
+#include <string>
 #include <string_view>
 
 #include "common/text/escape.h"
@@ -18,7 +19,9 @@ TEST(Utf8, HasTheBoundsOfRfc3629) {
   }
   for (const char* text : {"\x80", "\xc1\xbf", "\xc2", "\xc2z", "\xe0\x9f\xbf", "\xe2\x82", "\xed\xa0\x80",
                            "\xed\xbf\xbf", "\xf0\x8f\xbf\xbf", "\xf4\x90\x80\x80", "\xf5\x80\x80\x80", "\xff"}) {
-    EXPECT_FALSE(IsUtf8(text)) << EscapeLine(text);
+    for (size_t before = 0; before < 20; ++before) {  // ASCII is skipped by words
+      EXPECT_FALSE(IsUtf8(std::string(before, 'a') + text + std::string(before, 'a'))) << EscapeLine(text);
+    }
   }
 }
 
