@@ -406,12 +406,14 @@ absl::Status Process::Start(size_t connections_max) {
   monitoring_.emplace(&node_, server_.get(), opened_.security.get(), census_.get());
   if (opened_.http != nullptr) {
     http::Handlers handlers = monitoring_->handlers();
-    rest_ = rest::RestApi::Make(server_->InProcessChannel(), opened_.security->access(),
+    rest_ = rest::RestApi::Make(server_->InProcessChannel(), server_->direct_methods(), opened_.security->access(),
                                 std::max<size_t>(opened_.http->connections_max() * 9 / 10, 1));
     handlers.merge(rest_->handlers());
     handlers.merge(dashboard_->handlers());
-    opened_.http->Start(rest::BehindEntry(std::move(handlers), opened_.security->access()),
-                        [this](const std::string& origin) { return dashboard_->Trusts(origin); });
+    opened_.http->Start(
+        rest::BehindEntry(std::move(handlers), opened_.security->access()),
+        [this](const std::string& origin) { return dashboard_->Trusts(origin); },
+        [this](const http::Request& request) { return rest_->IsQuick(request); });
   }
   opened_.security->Watch([this] {
     mesh_->Recheck();

@@ -117,6 +117,8 @@ class GrpcApiServer final : public ApiServer {
     return server_->InProcessChannel(arguments);
   }
 
+  DirectMethods direct_methods() const override { return queue_.direct_methods(); }
+
   connections::ConnectionsReading connections() const override { return acceptor_->Read(); }
 
   size_t open_streams() override { return env_.streams.size(); }

@@ -15,6 +15,7 @@
 #include "server/frontend/grpc/core/broadcast_hub.h"
 #include "server/frontend/shared/connections/acceptor.h"
 #include "server/frontend/shared/requests/backend.h"
+#include "server/frontend/shared/requests/direct_methods.h"
 #include "server/frontend/shared/requests/limits.h"
 #include "server/security/access.h"
 
@@ -62,6 +63,8 @@ class ApiServer {
   virtual int port() const = 0;
   // Calls the services from within the process. It must be gone before Shutdown.
   virtual std::shared_ptr<grpc::Channel> InProcessChannel() = 0;
+  // The same for the methods that need no gRPC. Their calls must have ended before Shutdown.
+  virtual DirectMethods direct_methods() const = 0;
   virtual connections::ConnectionsReading connections() const = 0;
   // Number of open streams of tasks, events or broadcasts.
   virtual size_t open_streams() = 0;

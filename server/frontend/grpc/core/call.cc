@@ -69,15 +69,24 @@ grpc::ServerUnaryReactor* FinishAtOnce(grpc::CallbackServerContext* context, Bac
 grpc::ServerUnaryReactor* Refuse(const Arrival& arrival, const Error& error) {
   const ApiEnv& env = *arrival.env;
   if (error.code == grpc::StatusCode::UNAVAILABLE) HangUpIfSentAway(env, *arrival.context);
+  return FinishAtOnce(arrival.context, env.backend, arrival.lamport, StatusOfRefusal(env, error));
+}
+
+grpc::Status StatusOfRefusal(const ApiEnv& env, const Error& error) {
   const bool set_aside = error.reason == "NO_LEADER" && env.backend->sends_away() == CallEnd::kSetAside;
-  return FinishAtOnce(arrival.context, env.backend, arrival.lamport,
-                      ToGrpcStatus(set_aside ? FromCallEnd(CallEnd::kSetAside) : error));
+  return ToGrpcStatus(set_aside ? FromCallEnd(CallEnd::kSetAside) : error);
 }
 
 Error EnqueueError(ApiEnv* env, CallEnd end) {
   Error error = FromCallEnd(end);
   if (end == CallEnd::kOverloaded) error.retry_after = env->retries.OnRefused(absl::Now());
   return error;
+}
+
+grpc::Status NoteCommandEnd(ApiEnv* env, CallEnd end) {
+  if (end != CallEnd::kDone) return ToGrpcStatus(EnqueueError(env, end));
+  env->retries.OnFinished(absl::Now());
+  return grpc::Status::OK;
 }
 
 void CommandCall::Submit(CommandClass command_class, std::string command, const Arrival& arrival) {
@@ -90,13 +99,9 @@ void CommandCall::Submit(CommandClass command_class, std::string command, const 
 
 OutcomeSink::After CommandCall::OnOutcome(uint64_t /*slot*/, CallOutcome&& outcome) {
   StampMetadata(context_, env_->backend, observed_, outcome.lamport);
-  if (outcome.end != CallEnd::kDone) {
-    HangUpIfSentAway(*env_, *context_);
-    Finish(ToGrpcStatus(EnqueueError(env_, outcome.end)));
-  } else {
-    env_->retries.OnFinished(absl::Now());
-    Finish(Reply(std::move(outcome.result)));
-  }
+  const grpc::Status ended = NoteCommandEnd(env_, outcome.end);
+  if (!ended.ok()) HangUpIfSentAway(*env_, *context_);
+  Finish(ended.ok() ? Reply(std::move(outcome.result)) : ended);
   return After::kNothing;
 }
 

@@ -28,6 +28,7 @@
 
 namespace fila::api {
 
+struct HttpCaller;
 class LeaseKeeper;
 class WorkerCensus;
 class WorkerRegistry;
@@ -59,10 +60,11 @@ struct ApiEnv {
 // The metadata, deadline and caller of a new call.
 struct Arrival {
   ApiEnv* env = nullptr;
-  grpc::CallbackServerContext* context = nullptr;
-  uint64_t lamport = 0;           // the caller's; 0 if it sent none
-  absl::Duration until_deadline;  // from the caller, or request_timeout
-  absl::Duration remaining;       // the node's share: until_deadline - kReplyMargin
+  grpc::CallbackServerContext* context = nullptr;  // null for a direct call
+  const HttpCaller* direct = nullptr;              // only for a direct call, until its handler returns
+  uint64_t lamport = 0;                            // the caller's; 0 if it sent none
+  absl::Duration until_deadline;                   // from the caller, or request_timeout
+  absl::Duration remaining;                        // the node's share: until_deadline - kReplyMargin
   Permit permit;
 };
 
@@ -92,9 +94,13 @@ CallEnd WhyNoLeader(const Backend& backend);
 grpc::ServerUnaryReactor* FinishAtOnce(grpc::CallbackServerContext* context, Backend* backend, uint64_t observed,
                                        const grpc::Status& status);
 grpc::ServerUnaryReactor* Refuse(const Arrival& arrival, const Error& error);
+// The status of that.
+grpc::Status StatusOfRefusal(const ApiEnv& env, const Error& error);
 
 // The error for an enqueue that ended with `end`, which is not kDone. Call this on the replier's thread.
 Error EnqueueError(ApiEnv* env, CallEnd end);
+// Call this there when the command of a call has ended. Returns OK for kDone.
+grpc::Status NoteCommandEnd(ApiEnv* env, CallEnd end);
 
 // A unary call that appends one command to the log and answers with its result. Deletes itself.
 class CommandCall : public grpc::ServerUnaryReactor, public OutcomeSink {

@@ -10,24 +10,36 @@
 namespace fila::api {
 namespace {
 
-Refusal CheckCluster(const grpc::CallbackServerContext& context, const Backend& backend) {
-  const auto found = context.client_metadata().find("fila-cluster");
-  if (found == context.client_metadata().end() || found->second.empty()) return std::nullopt;
-  const std::string own = backend.leader().cluster_id;
-  if (found->second == own) return std::nullopt;
+// A direct call skips ParseRequest and LargeEnqueues, so it must be too small for their limits. An item has two bytes.
+static_assert(kDirectRequestBytesMax <= 2 * connections::kListItemsMax && kDirectRequestBytesMax <= kLargeEnqueueBytes);
+
+// Empty if the call has no such entry.
+std::string_view MetadataEntry(const grpc::CallbackServerContext& context, const char* name) {
+  const auto found = context.client_metadata().find(name);
+  if (found == context.client_metadata().end()) return {};
+  return {found->second.data(), found->second.size()};
+}
+
+Refusal CheckCluster(const Arrival& arrival) {
+  const std::string_view meant =
+      arrival.direct != nullptr ? arrival.direct->cluster : MetadataEntry(*arrival.context, "fila-cluster");
+  if (meant.empty()) return std::nullopt;
+  const std::string own = arrival.env->backend->leader().cluster_id;
+  if (meant == own) return std::nullopt;
   return WrongCluster(own);
 }
 
-Refusal ReadLamport(const grpc::CallbackServerContext& context, Backend* backend, uint64_t* lamport) {
-  *lamport = 0;
-  const auto& metadata = context.client_metadata();
-  const auto found = metadata.find("fila-lamport");
-  if (found == metadata.end() || found->second.empty()) return std::nullopt;
-  const std::string_view text(found->second.data(), found->second.size());
+Refusal ReadLamport(Arrival* arrival) {
+  const std::string_view text = arrival->direct != nullptr ? "" : MetadataEntry(*arrival->context, "fila-lamport");
+  if (text.empty()) return std::nullopt;
   uint64_t parsed = 0;
-  if (Refusal refusal = ParseLamport(text, backend->Lamport(0), &parsed)) return refusal;
-  *lamport = parsed;
+  if (Refusal refusal = ParseLamport(text, arrival->env->backend->Lamport(0), &parsed)) return refusal;
+  arrival->lamport = parsed;
   return std::nullopt;
+}
+
+security::Proof ProofOf(const HttpCaller& from) {
+  return {.authorization = from.authorization, .certificate = {.leaf = from.certificate, .chain = from.certificate}};
 }
 
 security::Proof ProofOf(const grpc::CallbackServerContext& context) {
@@ -56,27 +68,29 @@ bool MayBeFromPage(const grpc::CallbackServerContext& context) {
   return !kinds.empty() && kinds.front() != "insecure";
 }
 
-absl::StatusOr<security::Caller> Identify(const grpc::CallbackServerContext& context, const security::Access* access) {
-  const security::Proof proof = access == nullptr ? security::Proof() : ProofOf(context);
+absl::StatusOr<security::Caller> Identify(const Arrival& arrival) {
+  const security::Access* const access = arrival.env->access;
+  security::Proof proof;
+  if (access != nullptr) proof = arrival.direct != nullptr ? ProofOf(*arrival.direct) : ProofOf(*arrival.context);
   absl::StatusOr<security::Caller> caller =
       access == nullptr ? security::Caller::Anyone() : access->Authenticate(proof);
   const bool by_token = access != nullptr && access->TokenDecides(proof);
-  if (caller.ok() && !by_token && MayBeFromPage(context)) {
+  // The HTTP port has its own guard against pages.
+  if (caller.ok() && !by_token && arrival.direct == nullptr && MayBeFromPage(*arrival.context)) {
     return absl::UnauthenticatedError(
         "a call with the metadata \"origin\" may come from a web page, so it needs a token of the auth file");
   }
   return caller;
 }
 
-Refusal FindCaller(const grpc::CallbackServerContext& context, const security::Access* access,
-                   security::Caller* caller) {
-  absl::StatusOr<security::Caller> found = Identify(context, access);
+Refusal FindCaller(Arrival* arrival) {
+  absl::StatusOr<security::Caller> found = Identify(*arrival);
   if (!found.ok()) {
-    security::LogRefusedLogin(PeerOf(context).empty() ? "http" : "grpc", CallerAddress(context),
-                              found.status().message());
+    const bool over_http = arrival->direct != nullptr || PeerOf(*arrival->context).empty();
+    security::LogRefusedLogin(over_http ? "http" : "grpc", CallerAddress(*arrival), found.status().message());
     return Unauthenticated(found.status());
   }
-  *caller = *std::move(found);
+  arrival->permit.caller = *std::move(found);
   return std::nullopt;
 }
 
@@ -84,15 +98,15 @@ Refusal FindCaller(const grpc::CallbackServerContext& context, const security::A
 
 std::string CallerAddress(const grpc::CallbackServerContext& context) {
   const std::string peer = PeerOf(context);  // "ipv4:192.0.2.1:40000", "ipv6:%5B::1%5D:40000"
-  if (peer.empty()) {
-    const auto forwarded = context.client_metadata().find(kForwardedAddress);
-    if (forwarded == context.client_metadata().end()) return "";
-    return {forwarded->second.data(), forwarded->second.size()};
-  }
+  if (peer.empty()) return std::string(MetadataEntry(context, kForwardedAddress));
   const size_t host = peer.find(':') + 1;
   const std::string text = absl::StrReplaceAll(peer.substr(host, peer.rfind(':') - host), {{"%5B", ""}, {"%5D", ""}});
   const std::optional<IpAddress> address = IpAddress::Parse(text);  // undoes the mapping of IPv4 to IPv6
   return address ? address->ToString() : text;
+}
+
+std::string CallerAddress(const Arrival& arrival) {
+  return arrival.direct != nullptr ? arrival.direct->address : CallerAddress(*arrival.context);
 }
 
 EntryService::Door EntryService::DoorOf(const char* method, Deadline deadline) const {
@@ -115,7 +129,7 @@ grpc::ServerUnaryReactor* EntryService::RefuseLarge(const Door& door, Context* c
 }
 
 void EntryService::LogDenied(Arrival* arrival, std::optional<std::string_view> queue) {
-  arrival->permit.address = CallerAddress(*arrival->context);
+  arrival->permit.address = CallerAddress(*arrival);
   arrival->permit.LogDenied(queue);
 }
 
@@ -142,11 +156,11 @@ Refusal EntryService::Arrive(const Door& door, Context* context, Arrival* arriva
   arrival->context = context;
   arrival->permit.rule = door.rule;
   // First: the Lamport times and tokens of another cluster mean nothing here.
-  if (Refusal refusal = CheckCluster(*context, *door.env->backend)) return refusal;
-  if (Refusal refusal = ReadLamport(*context, door.env->backend, &arrival->lamport)) return refusal;
-  if (Refusal refusal = FindCaller(*context, door.env->access, &arrival->permit.caller)) return refusal;
-  if (arrival->permit.audited()) arrival->permit.address = CallerAddress(*context);
-  arrival->until_deadline = UntilDeadline(*context);
+  if (Refusal refusal = CheckCluster(*arrival)) return refusal;
+  if (Refusal refusal = ReadLamport(arrival)) return refusal;
+  if (Refusal refusal = FindCaller(arrival)) return refusal;
+  if (arrival->permit.audited()) arrival->permit.address = CallerAddress(*arrival);
+  arrival->until_deadline = context == nullptr ? absl::InfiniteDuration() : UntilDeadline(*context);
   if (arrival->until_deadline == absl::InfiniteDuration()) arrival->until_deadline = door.env->settings.request_timeout;
   arrival->remaining = arrival->until_deadline - kReplyMargin;
   if (door.deadline == Deadline::kChecked && arrival->remaining <= absl::ZeroDuration()) return DeadlineTooShort();

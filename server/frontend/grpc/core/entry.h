@@ -16,6 +16,7 @@
 
 #include "server/frontend/grpc/core/allowed_queues.h"
 #include "server/frontend/grpc/core/call.h"
+#include "server/frontend/grpc/core/command_step.h"
 #include "server/frontend/grpc/core/method_table.h"
 #include "server/frontend/grpc/core/read_call.h"
 #include "server/frontend/grpc/core/set_member_reader.h"
@@ -31,6 +32,7 @@ namespace fila::api {
 
 // The IP address of a call's client, also of one that came over HTTP.
 std::string CallerAddress(const grpc::CallbackServerContext& context);
+std::string CallerAddress(const Arrival& arrival);
 
 // Whether a call is refused if its deadline leaves the cluster no time to answer.
 enum class Deadline { kChecked, kIgnored };
@@ -68,6 +70,32 @@ class EntryService final : public MethodTable {
              std::function<grpc::ServerUnaryReactor*(const Arrival&, const Request&, Plan&&, Response*)> handler) {
     AddThrough<Request, Plan, Response>(method, DoorOf(method, Deadline::kChecked), planner, std::move(handler));
   }
+
+  // For a method that is one command. The HTTP API can also call it directly, so `handler` must do without a context.
+  template <typename Request, typename Plan, typename Response>
+  void OneCommand(const char* method, Planner<Request, Plan> planner,
+                  CommandStep (*handler)(const Arrival&, const Request&, Plan&&, Response*)) {
+    const Door door = DoorOf(method, Deadline::kChecked);
+    const auto start = [handler](const Arrival& arrival, const Request& request, Plan&& plan, Response* response) {
+      return RunOverGrpc(arrival, handler(arrival, request, std::move(plan), response));
+    };
+    AddThrough<Request, Plan, Response>(method, door, planner, start);
+    direct_methods_[name() + "." + method] = [door, planner, handler](
+                                                 const HttpCaller& from, const google::protobuf::Message& message,
+                                                 google::protobuf::Message* response, DirectDone done) {
+      const auto& request = static_cast<const Request&>(message);
+      Arrival arrival{.direct = &from};
+      Plan plan{};
+      Refusal refusal = Arrive(door, nullptr, &arrival);
+      if (!refusal) refusal = Admit(door, request, planner, &plan, &arrival);
+      if (refusal) return done(StatusOfRefusal(*door.env, *refusal), door.env->backend->leader());
+      RunDirectly(arrival, handler(arrival, request, std::move(plan), static_cast<Response*>(response)),
+                  std::move(done));
+    };
+  }
+
+  // Those that were added with OneCommand.
+  const DirectMethods& direct_methods() const { return direct_methods_; }
 
   // The next three are for schedules and sets. The entry reads them as in stored.h, and the handlers get only those
   // that the caller may use. They run on the thread for blocking reads, except for `answer`.
@@ -216,7 +244,8 @@ class EntryService final : public MethodTable {
   // `counted_bytes` are those that the method's planner is sure to count towards max_request_bytes.
   static grpc::ServerUnaryReactor* RefuseLarge(const Door& door, Context* context, size_t counted_bytes,
                                                const std::optional<connections::Unparsed>& problem);
-  // Reads the call's metadata. Refuses unknown callers, and calls whose deadline is too near.
+  // Reads the call's metadata, or without a context its direct caller. Refuses unknown callers, and calls whose
+  // deadline is too near.
   static Refusal Arrive(const Door& door, Context* context, Arrival* arrival);
   // As Permit::LogDenied. Looks up the caller's address first, which Arrive does only for audited calls.
   static void LogDenied(Arrival* arrival, std::optional<std::string_view> queue);
@@ -267,7 +296,13 @@ class EntryService final : public MethodTable {
                        Planner<Request, Plan> planner, Plan* plan, Arrival* arrival) {
     if (Refusal refusal = Arrive(door, context, arrival)) return refusal;
     if (received.problem) return BadRequest(*received.problem);
-    const Request& request = received.message;
+    return Admit(door, received.message, planner, plan, arrival);
+  }
+
+  // Checks the request of a call that has arrived, and then its caller's permissions.
+  template <typename Request, typename Plan>
+  static Refusal Admit(const Door& door, const Request& request, Planner<Request, Plan> planner, Plan* plan,
+                       Arrival* arrival) {
     if constexpr (std::is_same_v<Request, v1::EnqueueBatchRequest>) {
       if (request.queue() == kOwnQueues) {
         plan->check_own_queue = CheckOfOwnQueues(arrival);
@@ -344,6 +379,7 @@ class EntryService final : public MethodTable {
   }
 
   ApiEnv* const env_;
+  DirectMethods direct_methods_;
 };
 
 // Each is in the file of its service. Those for groups, causes, the history and for changing a queue belong to

@@ -17,8 +17,8 @@
 namespace fila::api {
 namespace {
 
-grpc::ServerUnaryReactor* Enqueue(const Arrival& arrival, const v1::EnqueueRequest& request, EnqueuePlan&& plan,
-                                  v1::EnqueueResponse* response) {
+CommandStep Enqueue(const Arrival&, const v1::EnqueueRequest& request, EnqueuePlan&& plan,
+                    v1::EnqueueResponse* response) {
   auto answer = [&request, response,
                  task_id = std::move(plan.task_ids.front())](const storage::v1::CommandResult& result) mutable {
     if (!result.has_enqueue()) return ToGrpcStatus(Unreadable());
@@ -26,14 +26,14 @@ grpc::ServerUnaryReactor* Enqueue(const Arrival& arrival, const v1::EnqueueReque
         FillReceipt(result.enqueue(), std::move(task_id), response->mutable_receipt(), request.task().group());
     return error ? ToGrpcStatus(*error) : grpc::Status::OK;
   };
-  return StartCommand(arrival, CommandClass::kNewWork, std::move(plan.command), std::move(answer));
+  return {CommandClass::kNewWork, std::move(plan.command), std::move(answer)};
 }
 
-grpc::ServerUnaryReactor* EnqueueBatch(const Arrival& arrival, const v1::EnqueueBatchRequest&, EnqueuePlan&& plan,
-                                       v1::EnqueueBatchResponse* response) {
+CommandStep EnqueueBatch(const Arrival&, const v1::EnqueueBatchRequest&, EnqueuePlan&& plan,
+                         v1::EnqueueBatchResponse* response) {
   if (plan.command.empty()) {  // every task was refused
     FillBatch(std::move(plan), {}, response);
-    return FinishAtOnce(arrival.context, arrival.env->backend, arrival.lamport, grpc::Status::OK);
+    return {};
   }
   std::string command = std::exchange(plan.command, {});
   auto answer = [response, plan = std::move(plan)](const storage::v1::CommandResult& result) mutable {
@@ -41,21 +41,21 @@ grpc::ServerUnaryReactor* EnqueueBatch(const Arrival& arrival, const v1::Enqueue
     const std::optional<Error> error = FillBatch(std::move(plan), result.enqueue(), response);
     return error ? ToGrpcStatus(*error) : grpc::Status::OK;
   };
-  return StartCommand(arrival, CommandClass::kNewWork, std::move(command), std::move(answer));
+  return {CommandClass::kNewWork, std::move(command), std::move(answer)};
 }
 
 // Ack, Nack and ExtendLease. Returns one status per lease.
 template <typename Request, typename Response>
-grpc::ServerUnaryReactor* UpdateLeases(const Arrival& arrival, const Request& request, std::string&& command,
-                                       Response* response) {
+CommandStep UpdateLeases(const Arrival& arrival, const Request& request, std::string&& command, Response* response) {
   if constexpr (requires { request.worker_id(); }) {
     HearWorker(arrival, request.queue(), request);
   } else {
     HearWorker(arrival, request.queue(), request.leases(0));
   }
-  return StartCommand(arrival, CommandClass::kFollowUp, std::move(command), [&request, response](const auto& result) {
+  const auto answer = [&request, response](const storage::v1::CommandResult& result) {
     return FillLeaseUpdate(request, result.update(), response) ? grpc::Status::OK : ToGrpcStatus(Unreadable());
-  });
+  };
+  return {CommandClass::kFollowUp, std::move(command), answer};
 }
 
 // For the plans that need the wall clock.
@@ -67,14 +67,14 @@ Refusal PlanNow(const Request& request, const ApiSettings& settings, EnqueuePlan
 }  // namespace
 
 void AddQueueMethods(EntryService* service) {
-  service->Unary("Enqueue", &PlanNow<&PlanEnqueue>, &Enqueue);
-  service->Unary("EnqueueBatch", &PlanNow<&PlanEnqueueBatch>, &EnqueueBatch);
+  service->OneCommand("Enqueue", &PlanNow<&PlanEnqueue>, &Enqueue);
+  service->OneCommand("EnqueueBatch", &PlanNow<&PlanEnqueueBatch>, &EnqueueBatch);
   service->BidiStream<EnqueueStreamCall, v1::EnqueueStreamResponse>("EnqueueStream");
   service->Unary("Dequeue", &PlanDequeue, &DequeueCall::Start);
   service->BidiStream<ConsumeCall, v1::ConsumeResponse>("Consume");
-  service->Unary("Ack", &PlanAck, &UpdateLeases<v1::AckRequest, v1::AckResponse>);
-  service->Unary("Nack", &PlanNack, &UpdateLeases<v1::NackRequest, v1::NackResponse>);
-  service->Unary("ExtendLease", &PlanExtend, &UpdateLeases<v1::ExtendLeaseRequest, v1::ExtendLeaseResponse>);
+  service->OneCommand("Ack", &PlanAck, &UpdateLeases<v1::AckRequest, v1::AckResponse>);
+  service->OneCommand("Nack", &PlanNack, &UpdateLeases<v1::NackRequest, v1::NackResponse>);
+  service->OneCommand("ExtendLease", &PlanExtend, &UpdateLeases<v1::ExtendLeaseRequest, v1::ExtendLeaseResponse>);
   const auto refused = std::make_shared<RefusedCompletions>();
   const std::function complete = [refused](const Arrival& arrival, const v1::CompleteAndEnqueueRequest& request,
                                            CompletionPlan&& plan, v1::CompleteAndEnqueueResponse* response) {

@@ -16,13 +16,13 @@ std::string_view UserAgentOf(const grpc::CallbackServerContext& context) {
 }
 
 // The result refers to the arguments.
-WorkerCall CallOf(const grpc::CallbackServerContext& context, const std::string& address, const std::string& queue,
+WorkerCall CallOf(std::string_view user_agent, const std::string& address, const std::string& queue,
                   const std::string& worker_id, const v1::WorkerInfo& info) {
   return {.queue = QueueOrDefault(queue),
           .worker_id = worker_id,
           .host = info.host(),
           .library = info.library(),
-          .user_agent = UserAgentOf(context),
+          .user_agent = user_agent,
           .address = address};
 }
 
@@ -30,7 +30,7 @@ WorkerCall CallOf(const grpc::CallbackServerContext& context, const std::string&
 
 WorkerRegistry::Visit OpenVisit(WorkerRegistry* workers, const grpc::CallbackServerContext& context,
                                 const storage::v1::LeaseCommand& lease, const v1::WorkerInfo& info) {
-  return workers->Open(CallOf(context, CallerAddress(context), lease.queue(), lease.worker_id(), info));
+  return workers->Open(CallOf(UserAgentOf(context), CallerAddress(context), lease.queue(), lease.worker_id(), info));
 }
 
 void HearWorker(const Arrival& arrival, const std::string& queue, const v1::LeaseRef& lease) {
@@ -44,8 +44,8 @@ void HearWorker(const Arrival& arrival, const std::string& queue, const v1::Exte
   if (request.worker_id().empty()) {
     return workers.HearHolder(QueueOrDefault(queue), request.leases(0).lease_token(), lease);
   }
-  const grpc::CallbackServerContext& context = *arrival.context;
-  workers.Hear(CallOf(context, CallerAddress(context), queue, request.worker_id(), request.worker_info()), lease);
+  const std::string_view agent = arrival.direct != nullptr ? arrival.direct->user_agent : UserAgentOf(*arrival.context);
+  workers.Hear(CallOf(agent, CallerAddress(arrival), queue, request.worker_id(), request.worker_info()), lease);
 }
 
 }  // namespace fila::api

@@ -16,6 +16,6 @@ fila_layer(NAME fila_rest_json SOURCES boost_json.cc field_value.cc json_fields.
 set_source_files_properties(boost_json.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 fila_layer(NAME fila_rest
-  SOURCES always_answered.cc call.cc openapi.cc rest_api.cc routes.cc translation.cc ${CMAKE_CURRENT_BINARY_DIR}/public_api.o
-          json_answer.cc page_entry.cc
+  SOURCES always_answered.cc call.cc direct_call.cc openapi.cc rest_api.cc routes.cc translation.cc
+          json_answer.cc page_entry.cc ${CMAKE_CURRENT_BINARY_DIR}/public_api.o
   LINK fila_rest_json fila_requests fila_server_common fila_http fila_services nlohmann_json::nlohmann_json absl::statusor absl::str_format absl::strings)

@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/text/cut_text.h"
 #include "fila/v1/cluster.pb.h"
 #include "fila/v1/queue.pb.h"
 #include "fila/v1/set.pb.h"
@@ -18,14 +17,6 @@
 
 namespace fila::rest {
 namespace {
-
-google::rpc::Status ToRpcStatus(const grpc::Status& status) {
-  google::rpc::Status error;
-  if (!status.error_details().empty() && error.ParseFromString(status.error_details())) return error;
-  error.set_code(status.error_code());
-  error.set_message(status.error_message());
-  return error;
-}
 
 std::string ToEvent(const google::protobuf::Message& message) {
   return absl::StrCat("data: ", ToJson(message), "\n\n");
@@ -61,6 +52,20 @@ bool HasNothing(const google::protobuf::Message& response) {
 
 }  // namespace
 
+google::rpc::Status ToRpcStatus(const grpc::Status& status) {
+  google::rpc::Status error;
+  if (!status.error_details().empty() && error.ParseFromString(status.error_details())) return error;
+  error.set_code(status.error_code());
+  error.set_message(status.error_message());
+  return error;
+}
+
+connections::Quota* CallEnv::CountAnswer(size_t bytes, connections::Share* share) {
+  if (bytes <= connections::kUncountedAnswerBytes) return nullptr;
+  *share = connections::AnswerBudget().Take(bytes);
+  return bytes > connections::kAnswerLimits.small_bytes ? &large_answers : &medium_answers;
+}
+
 void Call::Start(MessagePtr request, PayloadForm form) {
   request_ = std::move(request);
   too_many_ = !AllowWait();
@@ -78,7 +83,7 @@ void Call::Start(MessagePtr request, PayloadForm form) {
   if (!from_.authorization.empty()) context_.AddMetadata("authorization", from_.authorization);
   if (!from_.certificate.empty()) context_.AddMetadata(api::kForwardedCertificate, from_.certificate);
   context_.AddMetadata(api::kForwardedAddress, from_.address);
-  context_.AddMetadata(api::kForwardedAgent, std::string(CutText(from_.user_agent, api::kWorkerTextBytesMax)));
+  context_.AddMetadata(api::kForwardedAgent, from_.user_agent);
   if (!from_.cluster.empty()) context_.AddMetadata("fila-cluster", from_.cluster);
   bool own = false;
   grpc::GenericSerialize<grpc::ProtoBufferWriter, google::protobuf::Message>(*request_, &bytes_, &own);
@@ -148,11 +153,7 @@ void Call::Finish() {
 }
 
 void Call::OnResponse() {
-  const size_t bytes = bytes_.Length();
-  if (bytes > connections::kUncountedAnswerBytes && !method_.server_streaming()) {
-    share_ = connections::AnswerBudget().Take(bytes);
-    converter_ = bytes > connections::kAnswerLimits.small_bytes ? &env_.large_answers : &env_.medium_answers;
-  }
+  if (!method_.server_streaming()) converter_ = env_.CountAnswer(bytes_.Length(), &share_);
   response_ = NewMessage(method_.output_type());
   const grpc::Status parsed =
       grpc::GenericDeserialize<grpc::ProtoBufferReader, google::protobuf::Message>(&bytes_, response_.get());
@@ -165,9 +166,9 @@ void Call::OnResponse() {
   if (std::exchange(begun_, true)) {
     reply_->Write(std::move(event), sent);
   } else {
-    reply_->Begin(Stamped({.content_type = "text/event-stream",
-                           .body = std::move(event),
-                           .headers = {{"Cache-Control", "no-store"}}}),
+    reply_->Begin(Stamped(ReadStamp(), {.content_type = "text/event-stream",
+                                        .body = std::move(event),
+                                        .headers = {{"Cache-Control", "no-store"}}}),
                   sent);
   }
   if (given_up_) ReadOn();
@@ -182,31 +183,22 @@ void Call::OnFinished() {
   // A dequeue can be cancelled after it has got tasks.
   if (!status_.ok()) {
     GiveBack()();
-    return reply_->Send(Stamped(ErrorResponse(ToRpcStatus(status_))));
+    return reply_->Send(Stamped(ReadStamp(), ErrorResponse(ToRpcStatus(status_))));
   }
   if (response_ == nullptr) {  // a stream without messages
     return reply_->Send({.content_type = "text/event-stream", .body = "", .headers = {{"Cache-Control", "no-store"}}});
   }
   if (too_many_ && HasNothing(*response_)) return RefuseWait();
   if (request_ != nullptr) reply_->WaitFor(GiveBack());
-  reply_->Send(Stamped({.content_type = "application/json",
-                        .body = ToJson(*response_, form_) + "\n",
-                        .headers = {{"Cache-Control", "no-store"}},
-                        .share = std::move(share_)}));
+  reply_->Send(Stamped(ReadStamp(), JsonResponse(*response_, form_, std::move(share_))));
 }
 
-http::Response Call::Stamped(http::Response response) const {
+Stamp Call::ReadStamp() const {
   const auto text_of = [&metadata = context_.GetServerInitialMetadata()](const char* name) {
     const auto found = metadata.find(name);
     return found == metadata.end() ? std::string() : std::string(found->second.data(), found->second.size());
   };
-  if (std::string id = text_of("fila-cluster"); !id.empty())
-    response.headers.emplace_back("Fila-Cluster", std::move(id));
-  const std::string epoch = text_of("fila-epoch");
-  if (epoch.empty() || text_of("fila-leader").empty()) return response;
-  response.headers.emplace_back("Fila-Epoch", epoch);
-  response.headers.emplace_back("Fila-Leader-Id", epoch.substr(epoch.find('.') + 1));
-  return response;
+  return {.cluster = text_of("fila-cluster"), .epoch = text_of("fila-leader").empty() ? "" : text_of("fila-epoch")};
 }
 
 std::function<void()> Call::GiveBack() const {

@@ -12,6 +12,7 @@
 #include "server/frontend/http/api/translation.h"
 #include "server/frontend/http/server/message.h"
 #include "server/frontend/shared/connections/quota.h"
+#include "server/frontend/shared/requests/direct_methods.h"
 
 namespace fila::rest {
 
@@ -27,23 +28,20 @@ struct CallEnv {
   // the threads of `queue` are free to count a response as soon as the service lets go of it.
   connections::Quota medium_answers{"http_medium"};
   connections::Quota large_answers{"http_large"};
+
+  // Takes the share for a response of this size. Returns where to convert it; null: it is small, and does not count.
+  connections::Quota* CountAnswer(size_t bytes, connections::Share* share);
 };
 
-// Who the caller is.
-struct Credentials {
-  std::string authorization;
-  std::string certificate;
-  std::string address;
-  std::string user_agent = {};
-  std::string cluster = {};  // the one that it means, in visible ASCII; empty: any
-};
+// The error of a call, with its details.
+google::rpc::Status ToRpcStatus(const grpc::Status& status);
 
 // A unary call, or one with a stream of responses, which become server-sent events. The steps follow each other, so
 // each runs alone: start ──> write the request ──> read a response (──> pass it on ──> read …) ──> finish.
 class Call : public std::enable_shared_from_this<Call> {
  public:
   // `reply` null: nobody waits for the answer.
-  Call(CallEnv* env, const google::protobuf::MethodDescriptor& method, Credentials from,
+  Call(CallEnv* env, const google::protobuf::MethodDescriptor& method, api::HttpCaller from,
        std::shared_ptr<http::Reply> reply)
       : env_(*env), method_(method), from_(std::move(from)), reply_(std::move(reply)) {}
 
@@ -67,14 +65,13 @@ class Call : public std::enable_shared_from_this<Call> {
   void OnResponse();
   void End();
   void OnFinished();
-  // Adds the headers that name the cluster and its leader.
-  http::Response Stamped(http::Response response) const;
+  Stamp ReadStamp() const;
   // Returns a function that returns the leased tasks of a dequeue to their queue, because its answer was lost.
   std::function<void()> GiveBack() const;
 
   CallEnv& env_;
   const google::protobuf::MethodDescriptor& method_;
-  const Credentials from_;
+  const api::HttpCaller from_;
   const std::shared_ptr<http::Reply> reply_;
   grpc::ClientContext context_;
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream_;

@@ -13,14 +13,17 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "common/text/cut_text.h"
 #include "common/text/quoted.h"
 #include "grpc/grpc.h"
 #include "grpcpp/channel.h"
 #include "server/frontend/http/api/call.h"
+#include "server/frontend/http/api/direct_call.h"
 #include "server/frontend/http/api/openapi.h"
 #include "server/frontend/http/api/translation.h"
 #include "server/frontend/shared/access/authorization.h"
 #include "server/frontend/shared/requests/errors.h"
+#include "server/frontend/shared/workers/worker_registry.h"
 #include "server/security/refusal_log.h"
 
 namespace fila::rest {
@@ -28,6 +31,8 @@ namespace {
 
 // They convert between JSON and messages, so a large response does not hold up all others.
 constexpr int kThreads = 2;
+// Reading a body of this size takes about as long as waking another thread.
+constexpr size_t kQuickBodyBytesMax = size_t{4} << 10;
 
 // The calls stay in this process, so they need no socket. The threads of a default queue would poll all of gRPC's
 // sockets, and wake for the traffic of its other callers.
@@ -42,8 +47,10 @@ grpc::CompletionQueue NonPollingQueue() {
 
 class GrpcRestApi final : public RestApi {
  public:
-  GrpcRestApi(const std::shared_ptr<grpc::Channel>& channel, const security::Access* access, size_t waiting_max)
-      : access_(access),
+  GrpcRestApi(const std::shared_ptr<grpc::Channel>& channel, api::DirectMethods direct, const security::Access* access,
+              size_t waiting_max)
+      : direct_(std::move(direct)),
+        access_(access),
         env_{.stub = grpc::GenericStub(channel),
              .queue = NonPollingQueue(),
              .waiting_max = waiting_max,
@@ -74,6 +81,14 @@ class GrpcRestApi final : public RestApi {
              })}};
   }
 
+  // Checking a certificate is slow.
+  bool IsQuick(const http::Request& request) const override {
+    if (request.method != "POST" || request.body.size() > kQuickBodyBytesMax || !request.certificate.empty())
+      return false;
+    const Route* const route = FindRoute(request.method, request.path).route;
+    return route != nullptr && direct_.contains(route->method);
+  }
+
  private:
   void Handle(http::Request from, std::shared_ptr<http::Reply> reply) {
     // Before anything is parsed: a stranger should not make the node work.
@@ -87,13 +102,24 @@ class GrpcRestApi final : public RestApi {
     if (!std::ranges::all_of(from.cluster, absl::ascii_isgraph)) {  // as for the token
       return reply->Send(Invalid(grpc::StatusCode::INVALID_ARGUMENT, "The header Fila-Cluster is not a cluster's id."));
     }
-    const google::protobuf::MethodDescriptor& method = MethodOf(*match.route);
-    Credentials credentials;
-    if (access_ != nullptr) credentials = {std::move(from.authorization), std::move(from.certificate)};
-    credentials.address = std::move(from.address);
-    credentials.user_agent = std::move(from.user_agent);
-    credentials.cluster = std::move(from.cluster);
-    std::make_shared<Call>(&env_, method, std::move(credentials), std::move(reply))->Start(*std::move(request), form);
+    api::HttpCaller caller;
+    if (access_ != nullptr) caller = {std::move(from.authorization), std::move(from.certificate)};
+    caller.address = std::move(from.address);
+    caller.user_agent = CutText(from.user_agent, api::kWorkerTextBytesMax);
+    caller.cluster = std::move(from.cluster);
+    StartCall(*match.route, std::move(caller), *std::move(request), form, std::move(reply));
+  }
+
+  void StartCall(const Route& route, api::HttpCaller from, MessagePtr request, PayloadForm form,
+                 std::shared_ptr<http::Reply> reply) {
+    const google::protobuf::MethodDescriptor& method = MethodOf(route);
+    const auto direct = direct_.find(route.method);
+    if (direct == direct_.end() || request->ByteSizeLong() > api::kDirectRequestBytesMax) {
+      return std::make_shared<Call>(&env_, method, std::move(from), std::move(reply))->Start(std::move(request), form);
+    }
+    auto* const call =
+        new DirectCall(&env_, std::move(request), NewMessage(method.output_type()), form, std::move(reply));
+    call->Start(direct->second, from);
   }
 
   api::Refusal Identify(const http::Request& from) const {
@@ -135,6 +161,7 @@ class GrpcRestApi final : public RestApi {
     if (--calls_ == 0) all_ended_.notify_all();
   }
 
+  const api::DirectMethods direct_;
   const security::Access* const access_;
   CallEnv env_;
   std::vector<std::thread> threads_;
@@ -145,9 +172,9 @@ class GrpcRestApi final : public RestApi {
 
 }  // namespace
 
-std::unique_ptr<RestApi> RestApi::Make(std::shared_ptr<grpc::Channel> channel, const security::Access* access,
-                                       size_t waiting_max) {
-  return std::make_unique<GrpcRestApi>(channel, access, waiting_max);
+std::unique_ptr<RestApi> RestApi::Make(std::shared_ptr<grpc::Channel> channel, api::DirectMethods direct,
+                                       const security::Access* access, size_t waiting_max) {
+  return std::make_unique<GrpcRestApi>(channel, std::move(direct), access, waiting_max);
 }
 
 }  // namespace fila::rest

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "server/frontend/http/server/message.h"
+#include "server/frontend/shared/requests/direct_methods.h"
 #include "server/security/access.h"
 
 namespace grpc {
@@ -18,17 +19,21 @@ namespace fila::rest {
 // Thread-safe.
 class RestApi {
  public:
-  // `channel` leads to the gRPC services in this process. `access` null: everybody has all permissions.
+  // `channel` leads to the gRPC services in this process, and `direct` to some of their methods without gRPC. `access`
+  // null: everybody has all permissions.
+  //
   // `waiting_max` calls can wait for tasks, sets or events at the same time, so that they leave connections for others.
   // Further ones get what is ready, or else an error.
-  static std::unique_ptr<RestApi> Make(std::shared_ptr<grpc::Channel> channel, const security::Access* access,
-                                       size_t waiting_max);
+  static std::unique_ptr<RestApi> Make(std::shared_ptr<grpc::Channel> channel, api::DirectMethods direct,
+                                       const security::Access* access, size_t waiting_max);
 
   // Cancels all calls and waits for them. No handler can be running.
   virtual ~RestApi() = default;
 
   // Everything below "/v1/". The API outlives the HTTP server's Shutdown.
   virtual http::Handlers handlers() = 0;
+  // See http::IsQuick.
+  virtual bool IsQuick(const http::Request& request) const = 0;
 };
 
 }  // namespace fila::rest

@@ -10,6 +10,8 @@ namespace {
 
 // What the names in `pattern` stand for; empty: the path does not match.
 std::optional<std::map<std::string, std::string>> Fields(std::string_view pattern, std::string_view path) {
+  // Most routes differ at their end.
+  if (!path.ends_with(pattern.substr(pattern.rfind('}') + 1))) return std::nullopt;
   std::map<std::string, std::string> fields;
   while (true) {
     const size_t name = pattern.find('{');

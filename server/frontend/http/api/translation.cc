@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
@@ -171,6 +172,24 @@ absl::StatusOr<MessagePtr> ReadRequest(const Match& match, std::string_view quer
     request->GetReflection()->SetString(request.get(), field, value);
   }
   return request;
+}
+
+http::Response JsonResponse(const Message& message, PayloadForm form, connections::Share share) {
+  return {.content_type = std::string(kJson),
+          .body = ToJson(message, form) + "\n",
+          .headers = {{"Cache-Control", "no-store"}},
+          .share = std::move(share)};
+}
+
+http::Response Stamped(const Stamp& stamp, http::Response response) {
+  // The id can come from another node.
+  if (!stamp.cluster.empty() && std::ranges::all_of(stamp.cluster, absl::ascii_isprint)) {
+    response.headers.emplace_back("Fila-Cluster", stamp.cluster);
+  }
+  if (stamp.epoch.empty()) return response;
+  response.headers.emplace_back("Fila-Epoch", stamp.epoch);
+  response.headers.emplace_back("Fila-Leader-Id", stamp.epoch.substr(stamp.epoch.find('.') + 1));
+  return response;
 }
 
 int HttpStatus(int code) {

@@ -27,6 +27,18 @@ MessagePtr NewMessage(const google::protobuf::Descriptor* type);
 absl::StatusOr<MessagePtr> ReadRequest(const Match& match, std::string_view query, const std::string& body,
                                        PayloadForm* form = nullptr);
 
+// A successful answer. `share` is its room in the budget for answers, or null.
+http::Response JsonResponse(const google::protobuf::Message& message, PayloadForm form, connections::Share share);
+
+// What a node tells each caller.
+struct Stamp {
+  std::string cluster;  // empty: it belongs to none
+  std::string epoch;    // empty: it knows no leader
+};
+
+// Adds the headers that name the cluster and its leader.
+http::Response Stamped(const Stamp& stamp, http::Response response);
+
 // The HTTP status for a gRPC status code.
 int HttpStatus(int code);
 

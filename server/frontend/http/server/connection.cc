@@ -121,9 +121,20 @@ void Connection::Finish() {
 }
 
 void Connection::Within(absl::Duration limit, std::function<void()> too_late) {
-  timer_.expires_after(absl::ToChronoNanoseconds(limit));
-  timer_.async_wait([self = shared_from_this(), timer = ++timers_, too_late = std::move(too_late)](const Error& error) {
-    if (!error && timer == self->timers_ && !self->closed_) too_late();
+  deadline_ = std::chrono::steady_clock::now() + absl::ToChronoNanoseconds(limit);
+  too_late_ = std::move(too_late);
+  if (!timer_set_ || deadline_ < timer_.expiry()) SetTimer();
+}
+
+void Connection::SetTimer() {
+  timer_set_ = true;
+  timer_.expires_at(deadline_);
+  timer_.async_wait([self = shared_from_this()](const Error& error) {
+    if (error || self->closed_) return;
+    self->timer_set_ = false;
+    if (self->too_late_ == nullptr) return;
+    if (std::chrono::steady_clock::now() < self->deadline_) return self->SetTimer();
+    std::exchange(self->too_late_, nullptr)();
   });
 }
 
@@ -243,7 +254,7 @@ void Connection::Reserve(size_t bytes, void (Connection::*then)()) {
     (self.*then)();
   };
   if (connections::Share room = QuotaFor(bytes).TryTake(bytes)) return go_on(*this, std::move(room));
-  ++timers_;  // the quota keeps the time
+  too_late_ = nullptr;  // the quota keeps the time
   const auto post = [io = &env_->io, weak = weak_from_this(), go_on](connections::Share room) {
     asio::post(*io, [weak, go_on, room = std::move(room)]() mutable {
       if (const auto self = weak.lock(); self != nullptr && !self->closed_) go_on(*self, std::move(room));
@@ -308,9 +319,11 @@ void Connection::Handle() {
   request_.body = std::move(message.body());
   if (read_.capacity() > rest_.size()) read_.shrink_to_fit();  // the next request may be far away
   if (read_.size() == 0) Watch();
+  auto reply = std::make_shared<PendingReply>(shared_from_this());
+  if (env_->is_quick && env_->is_quick(request_))
+    return Dispatch(env_->handlers, std::move(request_), std::move(reply));
   asio::thread_pool& pool = request_.body.size() > kBodyLimits.small_bytes ? *env_->large_worker : *env_->workers;
-  asio::post(pool, [env = env_, request = std::move(request_),
-                    reply = std::make_shared<PendingReply>(shared_from_this())]() mutable {
+  asio::post(pool, [env = env_, request = std::move(request_), reply = std::move(reply)]() mutable {
     Dispatch(env->handlers, std::move(request), std::move(reply));
   });
 }
@@ -339,7 +352,7 @@ void Connection::OnWatched(const Error& error) {
 }
 
 void Connection::WaitFor(std::function<void()> gone) {
-  if (!in_parts_) timer_.cancel();
+  if (!in_parts_) too_late_ = nullptr;
   gone_ = std::move(gone);
   if (left_ && gone_) return Close();
   if (gone_ && !reading_ && !closed_) WatchOn();
@@ -435,7 +448,7 @@ void Connection::OnSent(const Error& error) {
     if (left_) return Close();
     if (!next_part_.empty()) return WriteNext();
     if (is_head_ || abandoned_) return EndSending();
-    timer_.cancel();
+    too_late_ = nullptr;
     if (is_events_) Within(kQuietLimit, [this] { WritePart(":\n\n", nullptr); });
     if (const auto sent = std::exchange(sent_, nullptr)) sent();
     return;

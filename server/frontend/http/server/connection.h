@@ -4,7 +4,7 @@
 //                      ^                               │
 //                      └───────── next request ────────┘
 //
-// Everything runs on the server's thread, except the handlers. Pending operations keep the connection alive.
+// Everything runs on the server's thread, except slow handlers. Pending operations keep the connection alive.
 #ifndef FILA_SERVER_FRONTEND_HTTP_SERVER_CONNECTION_H_
 #define FILA_SERVER_FRONTEND_HTTP_SERVER_CONNECTION_H_
 
@@ -40,7 +40,8 @@ struct ConnectionEnv {
   std::unique_ptr<asio::thread_pool> workers;       // the threads that run the handlers
   std::unique_ptr<asio::thread_pool> large_worker;  // the one for large bodies
   Handlers handlers;
-  Trusts trusts;  // can be empty
+  Trusts trusts;     // can be empty
+  IsQuick is_quick;  // can be empty
   absl::Duration request_limit;
   absl::Duration room_limit;
   const security::Access* access = nullptr;  // as in HttpOptions
@@ -72,7 +73,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   using Error = boost::system::error_code;
   using Parser = beast::http::request_parser<beast::http::string_body>;
 
+  // Replaces the time limit. A request has several, so the timer is set again only if it would fire too late.
   void Within(absl::Duration limit, std::function<void()> too_late);
+  void SetTimer();
   // Calls `use` with the plain or the TLS stream.
   template <typename Use>
   void WithStream(const Use& use);
@@ -120,7 +123,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   asio::ip::tcp::socket socket_;
   std::optional<TlsStream> tls_stream_;
   asio::steady_timer timer_;
-  uint64_t timers_ = 0;  // number of the newest timer; older ones are ignored if they still fire
+  bool timer_set_ = false;
+  std::chrono::steady_clock::time_point deadline_;
+  std::function<void()> too_late_;  // null: there is no time limit
 
   std::optional<std::chrono::steady_clock::time_point> waits_since_ = std::chrono::steady_clock::now();
   bool closed_ = false;

@@ -52,10 +52,11 @@ class AsioHttpServer final : public HttpServer {
   int port() const override { return port_; }
   size_t connections_max() const override { return options_.connections_max; }
 
-  void Start(Handlers handlers, Trusts trusts) override {
+  void Start(Handlers handlers, Trusts trusts, IsQuick is_quick) override {
     std::signal(SIGPIPE, SIG_IGN);  // for TlsStream
     env_.handlers = std::move(handlers);
     env_.trusts = std::move(trusts);
+    env_.is_quick = std::move(is_quick);
     env_.workers = std::make_unique<asio::thread_pool>(kHandlerThreads);
     env_.large_worker = std::make_unique<asio::thread_pool>(1);
     for (Listener& listener : listeners_) Accept(&listener);

@@ -1,8 +1,8 @@
 // The node's HTTP server.
 //
 // One thread reads and writes all connections, so a slow client costs a buffer but no thread. A few more threads run
-// the handlers. Everything has a limit: connections, the size of a request, and the time of each step, whatever the
-// client does.
+// the handlers, except the quick ones. Everything has a limit: connections, the size of a request, and the time of each
+// step, whatever the client does.
 #ifndef FILA_SERVER_FRONTEND_HTTP_SERVER_HTTP_SERVER_H_
 #define FILA_SERVER_FRONTEND_HTTP_SERVER_HTTP_SERVER_H_
 
@@ -89,9 +89,9 @@ class HttpServer {
   virtual int port() const = 0;
   virtual size_t connections_max() const = 0;
 
-  // Starts serving. Call it once. Everything that the handlers and `trusts` use must live until Shutdown returns. Pages
-  // of other sites can only send requests if `trusts` says so.
-  virtual void Start(Handlers handlers, Trusts trusts = nullptr) = 0;
+  // Starts serving. Call it once. Everything that the arguments use must live until Shutdown returns. Pages of
+  // other sites can only send requests if `trusts` says so.
+  virtual void Start(Handlers handlers, Trusts trusts = nullptr, IsQuick is_quick = nullptr) = 0;
 
   // From now on, each response closes its connection, so that clients move to other nodes before this one stops.
   virtual void Leave() = 0;

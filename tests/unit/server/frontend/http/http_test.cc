@@ -256,6 +256,22 @@ TEST_F(HttpServerTest, AHandlerThatForgetsToAnswerEndsTheConnection) {
   EXPECT_EQ(Ask("GET / HTTP/1.1\r\nHost: a\r\n\r\n").status, 0);
 }
 
+TEST_F(HttpServerTest, OnlyAQuickHandlerRunsOnTheServersThread) {
+  std::atomic<std::thread::id> servers;
+  const auto is_quick = [&servers](const Request& request) {
+    servers = std::this_thread::get_id();
+    return request.query == "quick";
+  };
+  const auto where = [&servers](const Request&) {
+    return Response{.body = std::this_thread::get_id() == servers.load() ? "here\n" : "elsewhere\n"};
+  };
+  server_ = HttpServer::Listen({.host = "127.0.0.1"}).value();
+  server_->Start({{"/", Page(where)}}, nullptr, is_quick);
+  EXPECT_EQ(HttpGet(server_->port(), "/?quick").body, "here\n");
+  EXPECT_EQ(HttpGet(server_->port(), "/?slow").body, "elsewhere\n");
+  server_->Shutdown();
+}
+
 TEST_F(HttpServerTest, ServesManyClientsAtOnce) {
   Serve();
   std::vector<std::thread> clients;
@@ -299,6 +315,19 @@ TEST_F(HttpServerTest, AClientThatSaysNothingIsCut) {
   Serve({.request_limit = absl::Milliseconds(100)});
   LineSocket idle = Connect();
   EXPECT_EQ(ReadResponse(&idle).status, 408);
+}
+
+TEST_F(HttpServerTest, TheLimitOfOneStepDoesNotApplyToTheNext) {
+  Serve({.request_limit = absl::Milliseconds(300)});
+  LineSocket kept = Connect();
+  ASSERT_TRUE(kept.Send("GET /page HTTP/1.1\r\nHost: a\r\n\r\n"));
+  EXPECT_EQ(ReadResponse(&kept).status, 200);
+  LineSocket silent = Connect();
+  EXPECT_EQ(ReadResponse(&silent).status, 408);  // so the first limit of `kept` has passed too
+  ASSERT_TRUE(kept.Send("GET /page HTTP/1.1\r\nHost: a\r\n\r\n"));
+  EXPECT_EQ(ReadResponse(&kept).status, 200);
+  ASSERT_TRUE(kept.Send("GET /page HTTP/1.1\r\n"));
+  EXPECT_EQ(ReadResponse(&kept).status, 408) << "long before an idle connection would be closed";
 }
 
 TEST_F(HttpServerTest, HeadersAreBounded) {

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <filesystem>
 #include <fstream>
 #include <future>
@@ -10,6 +11,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -93,13 +95,21 @@ TEST(RestRoutes, AGroupIsFreeTextInThePathOrTheQuery) {
   EXPECT_EQ(group("%FF", ""), "refused");
 }
 
+struct KeptReply final : http::Reply {
+  void Send(http::Response response) override { kept.set_value(std::move(response)); }
+  void Begin(http::Response, Sent) override {}
+  void Write(std::string, Sent) override {}
+  void WaitFor(std::function<void()>) override {}
+  std::promise<http::Response> kept;
+};
+
 class RestTest : public api::ApiTest {
  protected:
   void SetUp() override {
     ApiTest::SetUp();
-    rest_ = RestApi::Make(server_->InProcessChannel(), access, 3);
+    rest_ = RestApi::Make(server_->InProcessChannel(), DirectOnes(), access, 3);
     http_ = http::HttpServer::Listen({.host = "127.0.0.1"}).value();
-    http_->Start(rest_->handlers());
+    http_->Start(rest_->handlers(), nullptr, [this](const http::Request& request) { return rest_->IsQuick(request); });
   }
   void TearDown() override {
     http_->Shutdown();
@@ -113,6 +123,19 @@ class RestTest : public api::ApiTest {
                                                          "Content-Length: ", body.size(), "\r\n\r\n", body));
   }
 
+  // The server's direct methods, which count their calls.
+  api::DirectMethods DirectOnes() {
+    api::DirectMethods methods = server_->direct_methods();
+    for (auto& entry : methods) {
+      entry.second = [this, method = entry.second](auto&&... arguments) {
+        ++direct_calls_;
+        method(std::forward<decltype(arguments)>(arguments)...);
+      };
+    }
+    return methods;
+  }
+
+  std::atomic<int> direct_calls_ = 0;
   std::unique_ptr<RestApi> rest_;
   std::unique_ptr<http::HttpServer> http_;
 };
@@ -130,6 +153,23 @@ TEST_F(RestTest, ATaskGoesInAsJson) {
   const storage::v1::EnqueueCommand command = backend_.asked(0).command.enqueue();
   EXPECT_EQ(command.queue(), "mail");
   EXPECT_EQ(command.tasks(0).payload(), "hello");
+}
+
+TEST_F(RestTest, OnlySmallCallsOfOneCommandGoWithoutGrpc) {
+  backend_.answer_at_once = [](const storage::v1::Command&) { return Enqueued(7); };
+  const auto add = [&](size_t bytes) {
+    return Ask("POST", "/v1/queues/mail/tasks", R"({"payload_text":")" + std::string(bytes, 'x') + "\"}").status;
+  };
+  EXPECT_EQ(add(10'000), 200);
+  EXPECT_EQ(direct_calls_, 1);
+  EXPECT_EQ(add(api::kDirectRequestBytesMax), 200);
+  EXPECT_EQ(direct_calls_, 1);
+  const http::Request ack = {.method = "POST", .path = "/v1/queues/mail/tasks:ack"};
+  EXPECT_TRUE(rest_->IsQuick(ack));
+  EXPECT_FALSE(rest_->IsQuick({.method = "POST", .path = ack.path, .certificate = "PEM"}));
+  EXPECT_FALSE(rest_->IsQuick({.method = "POST", .path = ack.path, .body = std::string(10'000, ' ')}));
+  EXPECT_FALSE(rest_->IsQuick({.method = "POST", .path = "/v1/queues/mail/tasks:dequeue"}));
+  EXPECT_FALSE(rest_->IsQuick({.method = "GET", .path = "/metrics"}));
 }
 
 TEST_F(RestTest, AWorkerGetsATaskAndAnEmptyBodyMeansDefaults) {
@@ -286,13 +326,6 @@ TEST_F(RestTest, TheTasksOfALostAnswerReturnToTheQueue) {
 }
 
 TEST_F(RestTest, ALargeAnswerCountsInTheBudgetUntilItsConnectionHasIt) {
-  struct KeptReply final : http::Reply {
-    void Send(http::Response response) override { kept.set_value(std::move(response)); }
-    void Begin(http::Response, Sent) override {}
-    void Write(std::string, Sent) override {}
-    void WaitFor(std::function<void()>) override {}
-    std::promise<http::Response> kept;
-  };
   const auto reply = std::make_shared<KeptReply>();
   http::Dispatch(rest_->handlers(), {.method = "POST", .path = "/v1/queues/mail/tasks:dequeue"}, reply);
   ASSERT_TRUE(backend_.WaitForAsked(1));
@@ -368,7 +401,7 @@ class RestAuthorization : public RestTest {
     path_ = absl::StrCat("/tmp/fila_rest_auth_", getpid());
     std::filesystem::create_directories(path_);
     std::ofstream(path_ + "/auth.toml") << "[[caller]]\nname = \"enqueuer\"\ntokens = [\"" << test::HashOf("secret")
-                                        << "\"]\nenqueue = [\"mail\"]\n"
+                                        << "\"]\nenqueue = [\"mail\"]\ndequeue = [\"mail\"]\n"
                                         << "[[caller]]\nname = \"by-certificate\"\ncertificates = "
                                            "[\"spiffe://fila/client/worker\"]\nenqueue = [\"*\"]\n";
     trust_ = security::Trust::Parse(authority_.pem()).value();
@@ -402,6 +435,67 @@ TEST_F(RestAuthorization, ATokenCountsAsInGrpc) {
   EXPECT_EQ(Ask("POST", "/v1/queues/mail/tasks", "{").status, 401) << "strangers get nothing parsed";
 }
 
+// Returns the handler's answer as JSON, in which the order of members does not matter.
+json AnswerOf(RestApi* api, http::Request request) {
+  const auto reply = std::make_shared<KeptReply>();
+  http::Dispatch(api->handlers(), std::move(request), reply);
+  const http::Response response = reply->kept.get_future().get();
+  return {{"status", response.status}, {"headers", response.headers}, {"body", json::parse(response.body)}};
+}
+
+TEST_F(RestAuthorization, ADirectCallIsAnsweredAsOneThroughGrpc) {
+  std::atomic<CallEnd> end = CallEnd::kDone;
+  backend_.answer_at_once = [&end](const storage::v1::Command& command) {
+    if (end != CallEnd::kDone) return api::Ended(end);
+    CallOutcome outcome = Enqueued(7);
+    if (!command.has_enqueue())
+      outcome.result.mutable_update()->add_updates()->set_status(storage::v1::LEASE_STATUS_OK);
+    return outcome;
+  };
+  const std::unique_ptr<RestApi> through_grpc = RestApi::Make(server_->InProcessChannel(), {}, access, 3);
+  std::multiset<int> statuses;
+  const auto compare = [&](const std::string& path, const std::string& body, const std::string& cluster = "") {
+    const http::Request request = {.method = "POST",
+                                   .path = "/v1/queues/" + path,
+                                   .authorization = "Bearer secret",
+                                   .body = body,
+                                   .cluster = cluster};
+    const size_t before = backend_.submitted();
+    const json direct = AnswerOf(rest_.get(), request);
+    EXPECT_EQ(direct, AnswerOf(through_grpc.get(), request));
+    statuses.insert(direct["status"].get<int>());
+    if (backend_.submitted() == before) return;
+    const auto one = backend_.asked(before);
+    const auto other = backend_.asked(before + 1);
+    // Each command has a random number of fixed size.
+    EXPECT_EQ(std::tuple(one.command.ByteSizeLong(), one.command_class, one.remaining),
+              std::tuple(other.command.ByteSizeLong(), other.command_class, other.remaining));
+  };
+  const std::string lease = R"({"leases":[{"task_id":"a","lease_token":1}])";
+  for (const api::LeaderHint& leader : {backend_.leader(), api::LeaderHint{.cluster_id = "ours"}}) {
+    backend_.SetState(leader, true);
+    for (const CallEnd each : {CallEnd::kDone, CallEnd::kNoLeader}) {
+      end = each;
+      for (const std::string queue : {"mail", "other"}) {
+        compare(queue + "/tasks", R"({"task_id":"a","headers":{"b":"c"}})");
+        compare(queue + "/tasks:batch", R"({"tasks":[{"task_id":"a"},{"priority":99}]})");
+        compare(queue + "/tasks:ack", lease + "}");
+        compare(queue + "/tasks:nack", lease + "}");
+        compare(queue + "/tasks:extend", lease + R"(,"worker_id":"w"})");
+      }
+    }
+  }
+  compare("mail/tasks", R"({"priority":99})");
+  compare("mail/tasks", "{}", "theirs");
+  compare("-/tasks:batch", R"({"tasks":[{"queue":"other"}]})");
+  compare("mail/tasks:batch",
+          R"({"tasks":[)" + absl::StrJoin(std::vector<std::string>(500, R"({"priority":99})"), ",") + "]}");
+  EXPECT_EQ(direct_calls_, std::ssize(statuses));
+  for (const auto& [status, count] : {std::pair(200, 12u), {400, 1u}, {403, 20u}, {503, 11u}}) {
+    EXPECT_EQ(statuses.count(status), count) << status;
+  }
+}
+
 // Adds a task with the certificate that the HTTP API would pass on.
 grpc::StatusCode EnqueueWith(const std::shared_ptr<grpc::Channel>& channel, const std::string& certificate) {
   grpc::ClientContext context;
@@ -422,6 +516,9 @@ TEST_F(RestCertificates, OnlyTheHttpApiCanPassThemOn) {
   EXPECT_EQ(EnqueueWith(server_->InProcessChannel(), worker), grpc::StatusCode::OK);
   EXPECT_EQ(EnqueueWith(server_->InProcessChannel(), ""), grpc::StatusCode::UNAUTHENTICATED);
   EXPECT_EQ(EnqueueWith(channel_, worker), grpc::StatusCode::UNAUTHENTICATED);
+  const http::Request add = {.method = "POST", .path = "/v1/queues/any/tasks", .certificate = worker, .body = "{}"};
+  EXPECT_EQ(AnswerOf(rest_.get(), add)["status"], 200);
+  EXPECT_EQ(direct_calls_, 1);
 }
 
 TEST_F(RestTest, GroupsAreFilteredAcrossEmptyPages) {
