@@ -16,7 +16,7 @@ namespace {
 struct OutboxSettings {
   std::string database = EnvironmentVariable(kDatabaseVariable);
   std::string schema;
-  absl::Duration poll_interval = absl::Milliseconds(25);
+  absl::Duration poll_interval = kUnset;
   uint64_t limit = 20;
 };
 
@@ -72,8 +72,9 @@ void DeclareOutbox(Command fila) {
   for (const Command& command : {schema, run, status}) {
     command.Text("--schema", to.schema, "the table's schema; by default, the search_path decides").Type("NAME");
   }
-  run.Duration("--poll-interval", to.poll_interval, "how often to look for new rows", absl::Milliseconds(1),
-               absl::Minutes(1));
+  run.Duration("--poll-interval", to.poll_interval,
+               "look for new rows at this fixed pace; by default, every 1ms while rows come, and every 25ms when idle",
+               absl::Milliseconds(1), absl::Minutes(1));
   status.Number("--limit", to.limit, "list at most this many refused rows and full groups; 0 lists all [20]", 0,
                 kCountMax);
 }

@@ -22,16 +22,15 @@ constexpr absl::Duration kInspectionPause = absl::Seconds(2);
 constexpr absl::Duration kSetRetryPause = absl::Seconds(1);
 constexpr absl::Duration kWaitingSetsExpectedFor = absl::Minutes(1);
 constexpr absl::Duration kResistingRetryPause = absl::Seconds(10);
+constexpr size_t kFewRows = 32;
 constexpr size_t kResistingRowsMax = 10'000;  // each read names them all
 
 // The table grows and shrinks faster than its statistics, so the planner must be kept on the index. It does that by
 // raising the costs of other plans, which would switch on the compiler. Row-level security becomes an error,
 // because it would silently hide rows, or keep them from being deleted.
 constexpr char kBeginSql[] = R"(BEGIN ISOLATION LEVEL READ COMMITTED;
-SELECT set_config('statement_timeout', '$0', true), set_config('idle_in_transaction_session_timeout', '$1', true),
-       set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
-       set_config('enable_sort', 'off', true), set_config('jit', 'off', true),
-       set_config('row_security', 'off', true);)";
+SET LOCAL statement_timeout = $0; SET LOCAL idle_in_transaction_session_timeout = $1; SET LOCAL enable_seqscan = off;
+SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; SET LOCAL jit = off; SET LOCAL row_security = off;)";
 
 // Other users see only a session's name. PgBouncer keeps that for each client.
 constexpr char kEndOpeningSql[] = R"(
@@ -46,6 +45,11 @@ WITH RECURSIVE found(name) AS (
   SELECT (SELECT queue FROM $2 AS own WHERE queue > name ORDER BY queue LIMIT 1)
   FROM found WHERE name IS NOT NULL)
 SELECT name, extract(epoch FROM clock_timestamp() - statement_timestamp()) FROM found LIMIT $1;)";
+
+// Gives the same while few rows wait, but with a name for each row. It is much cheaper to plan.
+constexpr char kQueuesOfFewRowsSql[] = R"(
+(SELECT queue::text, NULL::float8 FROM $0 WHERE $1 ORDER BY 1 LIMIT $2)
+UNION ALL SELECT NULL, date_part('epoch', timestamptz_mi(clock_timestamp(), statement_timestamp()));)";
 
 // The first number spells "fila".
 constexpr char kLockSql[] = R"(
@@ -236,11 +240,14 @@ absl::Status OutboxTable::EndTurns() {
   return written.ok() ? Unlock() : written;
 }
 
-std::string OutboxTable::WaitingRows() const {
+std::string OutboxTable::IsWaiting() const {
   const std::string ids =
       absl::StrJoin(resisting_, ",", [](std::string* out, const auto& row) { absl::StrAppend(out, row.first); });
-  return absl::StrCat("(SELECT * FROM ", shape_.Rows(), " AS typed WHERE error IS NULL",
-                      ids.empty() ? "" : absl::StrCat(" AND id <> ALL('{", ids, "}')"), ")");
+  return absl::StrCat("error IS NULL", ids.empty() ? "" : absl::StrCat(" AND id <> ALL('{", ids, "}')"));
+}
+
+std::string OutboxTable::WaitingRows() const {
+  return absl::StrCat("(SELECT * FROM ", shape_.Rows(), " AS typed WHERE ", IsWaiting(), ")");
 }
 
 std::string OutboxTable::ReadyRows() const {
@@ -257,8 +264,21 @@ size_t OutboxTable::relayed_but_unmarked() const {
 }
 
 absl::StatusOr<OutboxTable::Queues> OutboxTable::FindQueues(const std::optional<std::string>& after) {
+  if (!after.has_value() && !crowded_) {
+    absl::StatusOr<Queues> few = Search(absl::Substitute(kQueuesOfFewRowsSql, name(), IsWaiting(), kFewRows));
+    if (!few.ok()) return few;
+    std::vector<std::string>& names = few->names;
+    crowded_ = names.size() == kFewRows;
+    names.erase(std::unique(names.begin(), names.end()), names.end());
+    if (!crowded_) return few;
+  }
   const std::string start = after.has_value() ? "WHERE queue > " + database_.Literal(*after) : "";
-  const std::string search = absl::Substitute(kFindQueuesSql, start, kRoundRowsMax, WaitingRows());
+  absl::StatusOr<Queues> queues = Search(absl::Substitute(kFindQueuesSql, start, kRoundRowsMax, WaitingRows()));
+  if (queues.ok() && !after.has_value() && queues->names.empty()) crowded_ = false;
+  return queues;
+}
+
+absl::StatusOr<OutboxTable::Queues> OutboxTable::Search(const std::string& search) {
   const auto found = database_.Run(locked_ ? search : Begin() + search + "COMMIT");
   if (!found.ok()) return found.status();
   const int last = found->size() - 1;

@@ -139,7 +139,10 @@ class OutboxTable {
   absl::Status Inspect();
   // From now on, the status counts this relay as working.
   void Sign();
-  // A subquery for the rows that have no error and don't resist.
+  absl::StatusOr<Queues> Search(const std::string& search);
+  // SQL: whether a row has no error and doesn't resist.
+  std::string IsWaiting() const;
+  // A subquery for these rows.
   std::string WaitingRows() const;
   // The same without those that wait for their set.
   std::string ReadyRows() const;
@@ -161,6 +164,7 @@ class OutboxTable {
   absl::Time next_set_retry_ = absl::InfinitePast();
   bool retries_sets_ = true;  // in this turn
   bool retry_has_worked_ = false;
+  bool crowded_ = false;  // many rows have waited since the table was last empty
   bool locked_ = false;
   absl::Time lock_confirmed_;
   absl::Duration clock_offset_;

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/outbox/group_holds.h"
+#include "client/cli/outbox/look_pace.h"
 #include "client/cli/outbox/outbox_table.h"
 #include "client/cli/outbox/problem_log.h"
 #include "client/cli/outbox/queue_holds.h"
@@ -15,21 +16,12 @@ namespace fila::cli {
 namespace {
 
 constexpr absl::Duration kOutagePause = absl::Milliseconds(500);
-// Deleted rows slow the search for waiting ones until a vacuum removes them. The relay then rests this many times as
-// long as the search took, so that it stays a small load. But on a busy server, any search can take a few milliseconds.
-constexpr int kRestFactor = 20;
-constexpr absl::Duration kUsualSearchMax = absl::Milliseconds(4);
-constexpr absl::Duration kRestMax = absl::Seconds(5);
 
 class Relay {
  public:
   Relay(const Common& common, Database& database, const std::string& schema, absl::Duration poll_interval,
         const absl::Notification& stop)
-      : common_(common),
-        database_(database),
-        poll_interval_(poll_interval),
-        stop_(stop),
-        table_(common, database, schema) {}
+      : common_(common), database_(database), pace_(poll_interval), stop_(stop), table_(common, database, schema) {}
 
   absl::Status Run() {
     for (absl::Duration pause; !stop_.WaitForNotificationWithTimeout(pause);) {
@@ -41,8 +33,7 @@ class Relay {
       database_problems_.Report(problem, "waiting for the database: " + problem);
       turns_failed_ = true;
     }
-    const auto relayed = [](const RowFate& fate) { return fate.kind == RowFate::Kind::kRelayed; };
-    auto left = static_cast<size_t>(std::ranges::count_if(fates_.unwritten(), relayed));
+    size_t left = RelayedButUnwritten();
     if (left > 0 && Connect().ok()) left = 0;
     left += table_.relayed_but_unmarked();
     if (left == 0) return absl::OkStatus();
@@ -51,6 +42,10 @@ class Relay {
   }
 
  private:
+  size_t RelayedButUnwritten() const {
+    return static_cast<size_t>(std::ranges::count(fates_.unwritten(), RowFate::Kind::kRelayed, &RowFate::kind));
+  }
+
   // First writes what the last connection could not, so that an outage of the database repeats no task.
   absl::Status Connect() {
     if (database_.connected()) return absl::OkStatus();
@@ -101,7 +96,7 @@ class Relay {
       if (sender_.cut_off() && !sender_.Probe()) return kOutagePause;
       const absl::StatusOr<bool> locked = table_.Lock();
       if (!locked.ok()) return locked.status();
-      if (!*locked) return poll_interval_;
+      if (!*locked) return pace_.idle_pause();
       after_ = shares.back().queue;
       if (absl::Status moved = Move(shares); !moved.ok()) return moved;
       if (after_ != shares.back().queue) return absl::ZeroDuration();
@@ -124,7 +119,7 @@ class Relay {
     last_search_cost_ = std::exchange(search_cost_, absl::ZeroDuration());
     if (std::exchange(more_waits_, false)) return absl::ZeroDuration();
     if (absl::Status unlocked = table_.Unlock(); !unlocked.ok()) return unlocked;
-    return std::max(poll_interval_, std::min(std::max(kRestFactor * (cost - kUsualSearchMax), passing), kRestMax));
+    return pace_.NextPause(SinceBoot(), {.search = cost, .passing = passing});
   }
 
   absl::Status Move(const std::vector<OutboxTable::Share>& shares) {
@@ -137,6 +132,7 @@ class Relay {
     if (!sent.ok()) return sent.status();
     if (sent->cut_short_after.has_value()) YieldAfter(*sent->cut_short_after);
     if (sent->freed_rows) more_waits_ = true;
+    if (RelayedButUnwritten() > 0) pace_.NoteRows(SinceBoot());
     // A backlog stays with one relay, because another would not know how late its delayed tasks are (DueShifts).
     const auto then = more_waits_ && !sender_.cut_off() ? OutboxTable::Then::kLock : OutboxTable::Then::kRest;
     absl::Status status = table_.Settle(fates_.unwritten(), then);
@@ -151,7 +147,7 @@ class Relay {
 
   const Common& common_;
   Database& database_;
-  const absl::Duration poll_interval_;
+  LookPace pace_;
   const absl::Notification& stop_;
   OutboxTable table_;
   QueueHolds holds_;
@@ -165,7 +161,7 @@ class Relay {
   std::optional<std::string> after_;
   bool more_waits_ = false;
   bool turns_failed_ = false;
-  absl::Duration passing_cost_;  // of the reads that found only rows that wait for their set or group
+  absl::Duration passing_cost_;  // see LookPace::Cost
   absl::Duration search_cost_;
   absl::Duration last_search_cost_;
 };

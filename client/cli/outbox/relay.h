@@ -16,7 +16,7 @@
 namespace fila::cli {
 
 // Runs until `stop` is notified, through all failures, which it reports to common.log. Fails if it then leaves rows in
-// the table whose tasks it has added.
+// the table whose tasks it has added. Without a positive `poll_interval`, it sets its own pace (look_pace.h).
 absl::Status RelayOutbox(const Common& common, Database& database, const std::string& schema,
                          absl::Duration poll_interval, const absl::Notification& stop);
 

@@ -356,6 +356,15 @@ class Sizes(Case):
         for number in (0, 999, 1000, 2499):
             self.assertEqual(self.outbox.take(f"{self.queue}-{number}", 3), numbers(3))
 
+    def test_a_search_finds_the_queue_after_any_number_of_rows_that_wait(self) -> None:
+        NODE.fila("queue", "create", self.queue, "--max-tasks", "1")
+        self.outbox.fill(30, f"'{self.queue}'")
+        self.outbox.relay()
+        for number in numbers(6):  # past the limit of the search for few rows
+            self.outbox.add(self.queue)
+            self.outbox.add(f"z-{self.queue}", number)
+            self.assertEqual(self.outbox.take(f"z-{self.queue}", 1), [number])
+
     def test_rows_with_the_same_delay_keep_their_order_in_a_fifo_group(self) -> None:
         NODE.fila("queue", "create", self.queue, "--ordered-groups", "yes")
         for _ in range(2):
