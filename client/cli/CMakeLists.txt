@@ -9,7 +9,8 @@ fila_layer(NAME fila_cli
     cluster/can_stop.cc cluster/catch_up.cc cluster/cluster.cc cluster/events.cc cluster/health.cc cluster/inspect.cc cluster/members.cc
     cluster/node_disk.cc cluster/removal_plan.cc cluster/saved_file.cc cluster/snapshot.cc cluster/status.cc cluster/status_health.cc
     cluster/recover.cc cluster/sides.cc cluster/snapshot_sources.cc cluster/status_group.cc cluster/stop_verdict.cc
-    exec/checkpoint_file.cc exec/command_guard.cc exec/error_text.cc exec/shell.cc exec/task_variables.cc
+    exec/checkpoint_file.cc exec/command_guard.cc exec/error_text.cc exec/guard_process.cc exec/shell.cc
+    exec/task_variables.cc
     post/content_coding.cc post/endpoint_health.cc post/http_client.cc post/http_connection.cc post/http_text.cc
     post/http_tls.cc post/http_url.cc post/libcurl.cc post/outage.cc post/post_settings.cc post/send_buffer.cc
     post/task_poster.cc post/webhook.cc

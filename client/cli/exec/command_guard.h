@@ -7,15 +7,45 @@
 // a process of another user.
 //
 // A signal that the command sends to its parent is passed on to this program.
+//
+// Forking this program costs more than a short command. So a guard with no process left below it runs the next command.
 #ifndef FILA_CLIENT_CLI_EXEC_COMMAND_GUARD_H_
 #define FILA_CLIENT_CLI_EXEC_COMMAND_GUARD_H_
 
 #include <sys/types.h>
 
+#include <atomic>
+#include <mutex>
 #include <optional>
 #include <vector>
 
 namespace fila::cli {
+
+// The guards that wait for a command. Thread-safe.
+class GuardPool {
+ public:
+  struct Guard {
+    pid_t pid = -1;
+    int socket = -1;  // the kernel closes it when the program ends, for any reason
+  };
+
+  // All commands inherit the files that are open now, unless those have FD_CLOEXEC.
+  GuardPool();
+  ~GuardPool();  // waits until its guards have ended
+  GuardPool(const GuardPool&) = delete;
+  GuardPool& operator=(const GuardPool&) = delete;
+
+  std::optional<Guard> TakeIdle();
+  // Makes a new guard, or sets errno.
+  std::optional<Guard> Fork() const;
+  // Returns false if enough guards are idle.
+  bool Keep(Guard guard);
+
+ private:
+  const std::vector<int> inherited_;
+  std::mutex mutex_;
+  std::vector<Guard> idle_;
+};
 
 class CommandGuard {
  public:
@@ -30,7 +60,7 @@ class CommandGuard {
   };
 
   // Returns when the command has started.
-  explicit CommandGuard(const Start& start);
+  CommandGuard(GuardPool& pool, const Start& start);
   ~CommandGuard();  // calls Kill and Wait, unless Wait was called
   CommandGuard(const CommandGuard&) = delete;
   CommandGuard& operator=(const CommandGuard&) = delete;
@@ -39,19 +69,21 @@ class CommandGuard {
   int error() const { return error_; }
 
   // For poll: readable once the command and all that must end with it have ended.
-  int end() const { return socket_; }
+  int end() const { return guard_.has_value() ? guard_->socket : -1; }
 
   // Returns at once. Thread-safe, and harmless after the command has ended.
-  void Kill() const;
+  void Kill();
   // Waits until the command and all that must end with it have ended. Returns its status as waitpid does, or nothing if
   // the guard itself was killed; then only the command's process group is killed. Call this once.
   std::optional<int> Wait();
 
  private:
+  GuardPool& pool_;
+  std::optional<GuardPool::Guard> guard_;
   int error_ = 0;
-  int socket_ = -1;  // to the guard; the kernel closes it when the program ends, for any reason
-  pid_t guard_ = -1;
   pid_t command_ = -1;
+  std::atomic<bool> killed_ = false;
+  bool waited_ = false;
 };
 
 }  // namespace fila::cli

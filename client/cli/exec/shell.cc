@@ -17,7 +17,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/secrets.h"
 #include "client/cli/exec/command_files.h"
-#include "client/cli/exec/command_guard.h"
 #include "common/text/cut_text.h"
 
 extern char** environ;
@@ -276,12 +275,12 @@ CommandEnd Shell::Run(std::string_view input, const Variables& variables, const 
   const std::vector<char*> environment = EnvironmentWith(added);
   std::string names[] = {"sh", "-c", command_};
   char* const arguments[] = {names[0].data(), names[1].data(), names[2].data(), nullptr};
-  CommandGuard guard({.arguments = arguments,
-                      .environment = environment.data(),
-                      .input = pipes.input.read_end,
-                      .output = pipes.output.write_end,
-                      .errors = pipes.errors.write_end,
-                      .others = std::move(files)});
+  CommandGuard guard(guards_, {.arguments = arguments,
+                               .environment = environment.data(),
+                               .input = pipes.input.read_end,
+                               .output = pipes.output.write_end,
+                               .errors = pipes.errors.write_end,
+                               .others = std::move(files)});
   if (guard.error() != 0) return {Describe("be started", guard.error())};
   const std::stop_callback on_stop(stop, [&guard] { guard.Kill(); });
   const std::stop_callback on_end_all(end_all_.get_token(), [&guard] { guard.Kill(); });

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/cli/exec/checkpoint_file.h"
+#include "client/cli/exec/command_guard.h"
 #include "client/cli/exec/error_text.h"
 
 namespace fila::cli {
@@ -69,6 +70,7 @@ class Shell {
   const size_t kept_max_;
   const int stopping_;  // FILA_STOPPING, for all commands
   std::stop_source end_all_;
+  GuardPool guards_;
 };
 
 }  // namespace fila::cli

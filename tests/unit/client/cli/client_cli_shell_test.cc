@@ -228,6 +228,44 @@ TEST_F(ShellTest, ACommandThatKillsItsParentFails) {
             "was killed together with its parent process");
 }
 
+// Runs many scripts with one Shell, as `fila work` does with its tasks.
+class OneShell : public ShellTest {
+ protected:
+  // Returns what the script writes to stderr.
+  std::string Says(const std::string& script) {
+    shown_.clear();
+    problem_ = shell_.Run(script, {}).problem;
+    return shown_;
+  }
+
+  Shell shell_{"eval \"$(cat)\"", ShellOutput::kStdout, [this](std::string_view text) { shown_ += text; }};
+  std::string problem_;
+};
+
+TEST_F(OneShell, ForksOneGuardForManyCommandsWhichInheritNothingFromEachOther) {
+  const std::string script = "echo $PPID >&2; ls /proc/$$/fd | wc -l >&2";
+  const std::string first = Says(script);
+  EXPECT_EQ(Says(script + "; sleep 600 & exit 1"), first);
+  EXPECT_EQ(Says(script), first);
+  EXPECT_EQ(problem_, "");
+}
+
+TEST_F(OneShell, AFailureSparesWhatAnEarlierSuccessLeftBehind) {
+  const pid_t left = std::stoi(Says("setsid sleep 600 & echo $! >&2"));
+  Says("exit 1");
+  EXPECT_EQ(problem_, "exited with 1");
+  EXPECT_TRUE(Runs(left));
+  kill(left, SIGKILL);
+}
+
+TEST_F(OneShell, ReplacesAGuardThatWasKilledBetweenCommands) {
+  const pid_t guard = std::stoi(Says("echo $PPID >&2"));
+  kill(guard, SIGKILL);
+  siginfo_t ended{};
+  ASSERT_EQ(waitid(P_PID, static_cast<id_t>(guard), &ended, WEXITED | WNOWAIT), 0);
+  EXPECT_EQ(Says("echo again >&2"), "again\n");
+}
+
 TEST_F(ShellTest, OrphansAreReapedWhileTheCommandRuns) {
   EXPECT_EQ(Run("orphan=$(true & echo $!); timeout 10 sh -c \"while [ -e /proc/$orphan ]; do :; done\""), "");
 }
