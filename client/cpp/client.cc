@@ -22,8 +22,8 @@
 #include "client/cpp/produce/enqueue_pipeline.h"
 #include "client/cpp/produce/outstanding.h"
 #include "client/cpp/produce/wait_task.h"
-#include "client/cpp/work/ack_pipeline.h"
 #include "client/cpp/work/dequeue_call.h"
+#include "client/cpp/work/settle_pipeline.h"
 #include "common/base/uuid.h"
 #include "common/proto/proto_time.h"
 #include "fila/pages.h"
@@ -48,7 +48,7 @@ struct ClientParts {
   Outstanding outstanding{core};
   EnqueuePipeline enqueues{core};
   BatchPipeline batches{core};
-  AckPipeline acks{core};
+  SettlePipeline settlements{core};
   Dequeues dequeues{core};
 };
 
@@ -240,12 +240,12 @@ CancelCall Client::DequeueUnlessHeld(v1::DequeueRequest request, Callback<v1::De
   return parts_->dequeues.Run(std::move(request), std::move(done), std::move(held));
 }
 
-AckPipeline& AcksOf(ClientParts& parts) { return parts.acks; }
+SettlePipeline& SettlementsOf(ClientParts& parts) { return parts.settlements; }
 
 void Client::AckAsync(std::string_view queue, v1::LeaseRef lease, AckCallback done) {
   done = Guarded<v1::AckStatus>(std::move(done));
   if (const absl::Status usable = status(); !usable.ok()) return std::move(done)(usable);
-  parts_->acks.Ack(queue, std::move(lease), std::move(done));
+  parts_->settlements.Ack(queue, std::move(lease), std::move(done));
 }
 
 absl::StatusOr<v1::AckResponse> Client::Ack(v1::AckRequest request) {
@@ -425,7 +425,8 @@ absl::StatusOr<v1::CloseSetResponse> Client::CloseSet(v1::CloseSetRequest reques
 }
 
 absl::StatusOr<v1::GetSetResponse> Client::GetSet(v1::GetSetRequest request) {
-  return Make(parts(), Effect::kRead, StartGetSet, std::move(request));
+  if (absl::Status usable = status(); !usable.ok()) return usable;
+  return WaitOnce(parts_->core, std::move(request), parts_->core.options.timeout);
 }
 
 absl::StatusOr<v1::ListSetsResponse> Client::ListSets(v1::ListSetsRequest request) {

@@ -1,10 +1,11 @@
 // `fila set`: wait for many tasks, then add one more.
 #include <algorithm>
+#include <chrono>
+#include <thread>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "absl/time/clock.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
 #include "client/cli/base/report.h"
@@ -18,8 +19,8 @@
 namespace fila::cli {
 namespace {
 
-constexpr absl::Duration kSetPollFirst = absl::Milliseconds(50);
-constexpr absl::Duration kSetPollMax = absl::Seconds(1);
+constexpr absl::Duration kSetWaitMax = absl::Seconds(30);           // of one call
+constexpr absl::Duration kSetCallsApart = absl::Milliseconds(250);  // a node may answer early without an end
 
 struct SetSettings {
   std::string name;
@@ -109,14 +110,15 @@ int RunSetShow(const Common& common, const SetSettings& settings, Console& conso
 
 int RunSetWait(const Common& common, const SetSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
-  const auto request = ForSet<v1::GetSetRequest>(settings);
-  absl::StatusOr<v1::GetSetResponse> got = client.GetSet(request);
+  auto request = ForSet<v1::GetSetRequest>(settings);
+  absl::StatusOr<v1::GetSetResponse> got = client.GetSet(request);  // without a wait, which would add to --timeout
+  *request.mutable_wait() = ToProto(std::min(common.timeout, kSetWaitMax));
   const auto is_over = [](v1::SetState state) {
     return state == v1::SET_STATE_FINISHED || state == v1::SET_STATE_FAILED;
   };
-  for (absl::Duration pause = kSetPollFirst; got.ok() && !is_over(got->set().state());
-       pause = std::min(2 * pause, kSetPollMax)) {
-    absl::SleepFor(pause);
+  for (std::chrono::steady_clock::time_point next; got.ok() && !is_over(got->set().state());) {
+    std::this_thread::sleep_until(next);
+    next = std::chrono::steady_clock::now() + absl::ToChronoNanoseconds(kSetCallsApart);
     got = client.GetSet(request);
   }
   const int code = Report<v1::GetSetResponse>(common, console, "set wait", got, SetSummary<v1::GetSetResponse>);

@@ -31,6 +31,11 @@ struct CallPlan {
   std::function<bool()> held = nullptr;  // asked before each attempt, which waits while it returns true
   // Asked whenever a full group has refused the call. If it returns false, the call ends with that error.
   std::function<bool()> waits_for_group = nullptr;
+  std::function<void()> on_no_room = nullptr;  // called before each pause for RESOURCE_EXHAUSTED
+  // For a request that was tried as a part of another call: the wait before the first attempt, and whether that try may
+  // have taken effect.
+  absl::Duration pause = absl::ZeroDuration();
+  bool maybe_done = false;
 };
 
 // Don't start an attempt with less time than this: a node refuses calls that it could not answer in time.
@@ -42,6 +47,7 @@ inline constexpr absl::Duration kHeldCallPause = absl::Milliseconds(20);
 struct CallNotes {
   uint64_t lamport = 0;             // when the last answer arrived; 0: there was none
   bool earlier_maybe_done = false;  // for an answered call: an earlier attempt may have taken effect too
+  bool refused_for_good = false;    // it has failed with an error that no retry would mend
 };
 
 // Adjusts a request so that a retry waits only for the rest of `wait`. Leaves an invalid wait for the node to reject.
@@ -67,7 +73,11 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
     auto call = std::make_shared<UnaryCall>(core, plan, start, std::move(request), std::move(done), std::move(adjust));
     core.gate.Enter();
     core.cluster.Begin(plan.load);
-    call->Next();
+    if (plan.pause > absl::ZeroDuration()) {
+      core.loop.After(plan.pause, [call] { call->Next(); });
+    } else {
+      call->Next();
+    }
     return call;
   }
 
@@ -181,8 +191,10 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
       if (Unknown() && !failure.maybe_done) {
         failure.status = EarlierTryUnanswered(failure.status, core_.cluster.problem());
       }
+      refused_for_good_ = !failure.retry;
       return Finish(std::move(failure.status), lamport);
     }
+    if (plan_.on_no_room != nullptr && absl::IsResourceExhausted(failure.status)) plan_.on_no_room();
     core_.loop.After(pause, [self = this->shared_from_this()] { self->Next(); });
   }
 
@@ -191,7 +203,8 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
   void Finish(absl::StatusOr<Response> result, uint64_t lamport) {
     if (!result.ok()) result = WithOutcome(result.status(), Unknown());
     core_.cluster.End(plan_.load);
-    std::move(done_)(std::move(result), {.lamport = lamport, .earlier_maybe_done = maybe_done_});
+    std::move(done_)(std::move(result),
+                     {.lamport = lamport, .earlier_maybe_done = maybe_done_, .refused_for_good = refused_for_good_});
     done_ = nullptr;
     adjust_ = nullptr;
     {
@@ -218,7 +231,8 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
   std::optional<grpc::ClientContext> context_;
   bool cancelled_ = false;
   bool waiting_ = false;  // for a node to call
-  bool maybe_done_ = false;
+  bool maybe_done_ = plan_.maybe_done;
+  bool refused_for_good_ = false;
   Backoff backoff_{absl::Milliseconds(10), absl::Milliseconds(500)};
 };
 

@@ -26,17 +26,26 @@ absl::Status WhyNotDone(const std::string& task, const v1::WaitTaskResponse& res
   return error("TASK_REPLACED", " was replaced by task " + response.replaced_by());
 }
 
+template <typename Response, typename Request>
+absl::StatusOr<Response> CallWithWait(Core& core, typename UnaryCall<Request, Response>::Start start, Request request,
+                                      absl::Duration patience) {
+  Handover<absl::StatusOr<Response>> result;
+  const absl::Duration wait = std::max(FromProto(request.wait()), absl::ZeroDuration());
+  const Load load = wait > absl::ZeroDuration() ? Load::kPoll : Load::kCall;
+  UnaryCall<Request, Response>::Run(
+      core, {.timeout = patience + wait, .effect = Effect::kRead, .load = load}, start, std::move(request),
+      [&result](absl::StatusOr<Response> response, CallNotes) { result.Set(std::move(response)); }, ShortenWait(wait));
+  return result.Wait();
+}
+
 }  // namespace
 
 absl::StatusOr<v1::WaitTaskResponse> WaitOnce(Core& core, v1::WaitTaskRequest request, absl::Duration patience) {
-  Handover<absl::StatusOr<v1::WaitTaskResponse>> result;
-  const absl::Duration wait = std::max(FromProto(request.wait()), absl::ZeroDuration());
-  UnaryCall<v1::WaitTaskRequest, v1::WaitTaskResponse>::Run(
-      core, {.timeout = patience + wait, .effect = Effect::kRead, .load = Load::kPoll}, StartWaitTask,
-      std::move(request),
-      [&result](absl::StatusOr<v1::WaitTaskResponse> response, CallNotes) { result.Set(std::move(response)); },
-      ShortenWait(wait));
-  return result.Wait();
+  return CallWithWait<v1::WaitTaskResponse>(core, StartWaitTask, std::move(request), patience);
+}
+
+absl::StatusOr<v1::GetSetResponse> WaitOnce(Core& core, v1::GetSetRequest request, absl::Duration patience) {
+  return CallWithWait<v1::GetSetResponse>(core, StartGetSet, std::move(request), patience);
 }
 
 absl::StatusOr<v1::WaitTaskResponse> AwaitDone(Core& core, std::string_view queue, std::string_view task_id,

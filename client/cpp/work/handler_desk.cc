@@ -51,17 +51,18 @@ bool HandlerDesk::TakeLoss(const v1::LeasedTask& task) {
 absl::StatusOr<v1::ExtendLeaseResponse> HandlerDesk::Extend(v1::LeaseRef lease) {
   std::unique_lock lock(mutex_);
   if (leases_ == nullptr) return absl::CancelledError("the worker has ended");
-  v1::ExtendLeaseRequest request;
-  request.set_queue(options_->queue);
-  *request.add_leases() = std::move(lease);
-  *request.mutable_lease_duration() = ToProto(leases_->duration());
-  std::promise<absl::StatusOr<v1::ExtendLeaseResponse>> promise;
+  Part part;
+  *part.request.mutable_extend()->add_leases() = std::move(lease);
+  *part.request.mutable_extend()->mutable_lease_duration() = ToProto(leases_->duration());
+  std::promise<absl::StatusOr<v1::SettleResult>> promise;
   auto answer = promise.get_future();
-  auto done = saves_->Add<v1::ExtendLeaseResponse>(
+  part.done = saves_->Add<v1::SettleResult>(
       [promise = std::move(promise)](auto given) mutable { promise.set_value(std::move(given)); });
-  client_->ExtendLeaseAsync(std::move(request), std::move(done));
+  send_(std::move(part));
   lock.unlock();
-  return answer.get();
+  const absl::StatusOr<v1::SettleResult> result = answer.get();
+  if (!result.ok()) return result.status();
+  return result->extend();
 }
 
 bool HandlerDesk::MayRepeat(const v1::LeasedTask& task) {

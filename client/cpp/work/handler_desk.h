@@ -13,15 +13,15 @@
 
 #include "client/cpp/work/lease_keeper.h"
 #include "client/cpp/work/pending_calls.h"
+#include "client/cpp/work/settle_call.h"
 
 namespace fila::client {
 
 // Thread-safe. fila/worker_types.h documents the functions, under Attempt.
 class HandlerDesk {
  public:
-  // All three must stay until Close.
-  HandlerDesk(Client* client, const WorkerOptions* options, LeaseKeeper* leases)
-      : client_(client), options_(options), leases_(leases) {}
+  // Both must work until Close.
+  HandlerDesk(SendPart send, LeaseKeeper* leases) : send_(std::move(send)), leases_(leases) {}
 
   void Report(const v1::LeasedTask& task, v1::Progress progress);
   absl::Status SaveCheckpoint(const v1::LeasedTask& task, std::string checkpoint);
@@ -44,8 +44,7 @@ class HandlerDesk {
   absl::Status NoteLoss(const v1::LeasedTask& task, absl::Status status);
 
   std::mutex mutex_;
-  Client* const client_;
-  const WorkerOptions* const options_;
+  const SendPart send_;
   LeaseKeeper* leases_;  // null after Close
   std::stop_source stopping_;
   std::atomic<uint64_t> checkpoints_{0};               // numbers them, for all tasks

@@ -95,9 +95,14 @@ v1::LeaseRef LeaseOf(const v1::LeasedTask& task) {
 
 std::string Sendable(std::string_view text, size_t bytes_max) { return ReplaceInvalidUtf8(CutText(text, bytes_max)); }
 
-Settler::Settler(Client& client, const WorkerOptions& options, LeaseKeeper& leases, PendingCalls& pending,
-                 SettledCallback settled)
-    : client_(client), options_(options), leases_(leases), pending_(pending), settled_(std::move(settled)) {}
+Settler::Settler(Client& client, SendPart send, const WorkerOptions& options, LeaseKeeper& leases,
+                 PendingCalls& pending, SettledCallback settled)
+    : client_(client),
+      send_(std::move(send)),
+      options_(options),
+      leases_(leases),
+      pending_(pending),
+      settled_(std::move(settled)) {}
 
 void Settler::Settle(v1::LeasedTask task, Verdict verdict) {
   if (verdict.kind == Verdict::Kind::kLeave) return settled_(task, verdict, Settlement{});
@@ -111,7 +116,6 @@ void Settler::Nack(v1::LeasedTask task, Verdict verdict) {
     Log(task, "it is not done, so its follow-up tasks are not added (logged only once)");
   }
   v1::NackRequest request;
-  request.set_queue(options_.queue);
   v1::LeaseRef& lease = *request.add_leases() = LeaseOf(task);
   const absl::Duration delay = std::clamp(verdict.delay, absl::ZeroDuration(), kNackDelayMax);
   if (verdict.kind == Verdict::Kind::kNotBegun) {
@@ -158,7 +162,7 @@ void Settler::Ack(v1::LeasedTask task, Verdict verdict) {
     next.mutable_task()->set_traceparent(task.traceparent());
     next.mutable_task()->set_tracestate(task.tracestate());
   }
-  Complete(std::move(request), std::move(task), verdict);
+  Complete(std::move(request), std::move(task), verdict, Route::kShared);
 }
 
 // Another attempt would repeat the work, only to fail in the same way.
@@ -185,17 +189,19 @@ void Settler::SendAck(v1::LeaseRef lease, v1::LeasedTask task, Verdict verdict, 
 
 void Settler::SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verdict verdict, SteadyTime until) {
   auto on_answer = [this, request, task = std::move(task), verdict = std::move(verdict),
-                    until](absl::StatusOr<v1::NackResponse> response) mutable {
+                    until](const absl::StatusOr<v1::SettleResult>& response) mutable {
     if (GoesOn(response.status(), until)) return SendNack(request, std::move(task), std::move(verdict), until);
     Settlement settlement{.status = v1::ACK_STATUS_UNSPECIFIED};
     if (!response.ok()) {
       settlement.status = response.status();
-    } else if (response->results_size() == 1) {
-      settlement = {.status = response->results(0).status(), .dead = response->results(0).dead()};
+    } else if (response->nack().results_size() == 1) {
+      settlement = {.status = response->nack().results(0).status(), .dead = response->nack().results(0).dead()};
     }
     settled_(task, verdict, settlement);
   };
-  client_.NackAsync(request, pending_.Add<v1::NackResponse>(std::move(on_answer)));
+  Part part{.done = pending_.Add<v1::SettleResult>(std::move(on_answer))};
+  *part.request.mutable_nack() = request;
+  send_(std::move(part));
 }
 
 SteadyTime Settler::AckDeadline() const {
@@ -219,8 +225,9 @@ void Settler::LogWaitForRoom(const v1::LeasedTask& task, const absl::Status& fai
 }
 
 // If a follow-up task is refused for the moment, for example because its queue is full, the work waits here with its
-// lease, until the worker is stopped.
-void Settler::Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict) {
+// lease, until the worker is stopped. Such repeats go alone, so they burden no other task's call.
+void Settler::Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict,
+                       Route route) {
   const absl::Duration timeout = kCompleteTimeout + UploadTime(request.ByteSizeLong());
   auto on_answer = [this, request, task = std::move(task),
                     verdict](absl::StatusOr<v1::CompleteAndEnqueueResponse> response) mutable {
@@ -252,8 +259,15 @@ void Settler::Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask tas
     const absl::Duration delay = std::max(WithJitter(kRefusedDelay), RetryDelay(task.attempt()));
     Settle(std::move(task), Verdict::Retry(std::move(reason), delay));
   };
-  client_.CompleteAndEnqueueAsync(std::move(request),
-                                  pending_.Add<v1::CompleteAndEnqueueResponse>(std::move(on_answer)), timeout);
+  auto done = pending_.Add<v1::CompleteAndEnqueueResponse>(std::move(on_answer));
+  if (route == Route::kAlone) return client_.CompleteAndEnqueueAsync(std::move(request), std::move(done), timeout);
+  Part part{.timeout = timeout};
+  *part.request.mutable_complete() = std::move(request);
+  part.done = [done = std::move(done)](absl::StatusOr<v1::SettleResult> result) mutable {
+    if (!result.ok()) return std::move(done)(result.status());
+    std::move(done)(std::move(*result->mutable_complete()));
+  };
+  send_(std::move(part));
 }
 
 }  // namespace fila::client

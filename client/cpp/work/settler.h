@@ -10,6 +10,7 @@
 #include "client/cpp/base/failure.h"
 #include "client/cpp/base/loop.h"
 #include "client/cpp/work/lease_keeper.h"
+#include "client/cpp/work/settle_call.h"
 #include "fila/client.h"
 #include "fila/worker_types.h"
 
@@ -24,7 +25,7 @@ std::string Sendable(std::string_view text, size_t bytes_max);
 class Settler {
  public:
   // `settled` is called once per task, usually on a thread of the client.
-  Settler(Client& client, const WorkerOptions& options, LeaseKeeper& leases, PendingCalls& pending,
+  Settler(Client& client, SendPart send, const WorkerOptions& options, LeaseKeeper& leases, PendingCalls& pending,
           SettledCallback settled);
 
   // Returns at once. A nack gets a reason if it has none, and the task's last progress.
@@ -35,12 +36,15 @@ class Settler {
   void Log(const v1::LeasedTask& task, const std::string& text) const;
 
  private:
+  enum class Route { kShared, kAlone };
+
   void Ack(v1::LeasedTask task, Verdict verdict);
   void Nack(v1::LeasedTask task, Verdict verdict);
   void RejectForFollowUp(v1::LeasedTask task, const std::string& why);
   void SendAck(v1::LeaseRef lease, v1::LeasedTask task, Verdict verdict, SteadyTime until);
   void SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verdict verdict, SteadyTime until);
-  void Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict);
+  void Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict,
+                Route route = Route::kAlone);
   void LogWaitForRoom(const v1::LeasedTask& task, const absl::Status& failure);
   bool GoesOn(const absl::Status& failure, SteadyTime until) const;
   // When a lease that was extended just now ends.
@@ -48,6 +52,7 @@ class Settler {
   SteadyTime AckDeadline() const;
 
   Client& client_;
+  const SendPart send_;
   const WorkerOptions& options_;
   LeaseKeeper& leases_;
   PendingCalls& pending_;

@@ -9,9 +9,9 @@
 #include "absl/strings/str_cat.h"
 #include "client/cpp/base/process.h"
 #include "client/cpp/base/warning_log.h"
-#include "client/cpp/work/ack_pipeline.h"
 #include "client/cpp/work/outcome_text.h"
 #include "client/cpp/work/policy.h"
+#include "client/cpp/work/settle_pipeline.h"
 #include "client/cpp/work/worker_info.h"
 #include "common/proto/proto_time.h"
 #include "common/text/plural.h"
@@ -69,9 +69,17 @@ WorkerCore::WorkerCore(Client& client, WorkerOptions options, bool stoppable, Se
       idle_since_(steady_clock::now()),
       pending_(std::make_shared<PendingCalls>()),
       leases_(std::make_unique<LeaseKeeper>(client_, options_)) {
-  settler_ =
-      std::make_unique<Settler>(client_, options_, *leases_, *pending_, std::bind_front(&WorkerCore::OnSettled, this));
-  desk_ = std::make_shared<HandlerDesk>(&client_, &options_, leases_.get());
+  const SendPart send = [this](Part part) {
+    const absl::StatusOr<ClientParts*> parts = client_.parts();
+    if (!parts.ok()) return std::move(part.done)(parts.status());
+    part.done = [done = std::move(part.done)](absl::StatusOr<v1::SettleResult> result) mutable {
+      CallBack(std::move(done), std::move(result));
+    };
+    SettlementsOf(**parts).Send(options_.queue, std::move(part));
+  };
+  settler_ = std::make_unique<Settler>(client_, send, options_, *leases_, *pending_,
+                                       std::bind_front(&WorkerCore::OnSettled, this));
+  desk_ = std::make_shared<HandlerDesk>(send, leases_.get());
 }
 
 void WorkerCore::Start(HandlerThread::Handler handler) {
@@ -239,7 +247,9 @@ std::optional<v1::DequeueRequest> WorkerCore::AdmitPoll(Lock& lock) {
 
 void WorkerCore::HurryAcks(Lock& lock) {
   lock.unlock();
-  if (const absl::StatusOr<ClientParts*> parts = client_.parts(); parts.ok()) AcksOf(**parts).Hurry(options_.queue);
+  if (const absl::StatusOr<ClientParts*> parts = client_.parts(); parts.ok()) {
+    SettlementsOf(**parts).Hurry(options_.queue);
+  }
   lock.lock();
 }
 

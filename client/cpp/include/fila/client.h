@@ -181,6 +181,7 @@ class Client {
   // Tasks join a set with NewTask.set. Wait for their receipts before you close it.
   absl::StatusOr<v1::OpenSetResponse> OpenSet(v1::OpenSetRequest request);
   absl::StatusOr<v1::CloseSetResponse> CloseSet(v1::CloseSetRequest request);
+  // The time limit is request.wait + Options::timeout.
   absl::StatusOr<v1::GetSetResponse> GetSet(v1::GetSetRequest request);
   absl::StatusOr<v1::ListSetsResponse> ListSets(v1::ListSetsRequest request);
   // If a retry finds no set, this succeeds with index 0.

@@ -6,6 +6,7 @@
 #include <grpcpp/server_builder.h>
 
 #include <algorithm>
+#include <atomic>
 #include <condition_variable>
 #include <deque>
 #include <functional>
@@ -21,6 +22,7 @@
 #include "fila/v1/admin.grpc.pb.h"
 #include "fila/v1/cluster.grpc.pb.h"
 #include "fila/v1/queue.grpc.pb.h"
+#include "fila/v1/set.grpc.pb.h"
 #include "google/rpc/error_details.pb.h"
 #include "grpc/health/v1/health.grpc.pb.h"
 #include "tests/unit/client/cpp/fake_node_checks.h"
@@ -127,6 +129,7 @@ class FakeNode {
     builder.RegisterService(&queue_);
     builder.RegisterService(&status_);
     builder.RegisterService(&admin_);
+    builder.RegisterService(&sets_);
     server_ = builder.BuildAndStart();
     address_ = absl::StrCat("127.0.0.1:", port);
     std::lock_guard lock(cluster_.mutex);
@@ -155,10 +158,15 @@ class FakeNode {
   uint64_t batches = 0;  // EnqueueBatch calls
   uint64_t atomic_batches = 0;
   uint64_t ack_calls = 0;
-  bool answering = true;    // answers EnqueueStream, EnqueueBatch and Ack; otherwise these wait
-  std::set<uint64_t> cuts;  // breaks the stream after accepting these messages, without an answer; the first is 1
-  std::string poison;       // a task with this payload ends the stream with INVALID_ARGUMENT
-  bool rejects = false;     // ends every EnqueueStream with UNAUTHENTICATED
+  std::vector<v1::SettleRequest> settles;
+  std::vector<std::string> completed;                            // task ids
+  std::map<std::string, google::rpc::Status> completion_errors;  // by task id, for all its attempts
+  std::map<std::string, int> completion_attempts;
+  grpc::Status settle_error;  // for all Settles
+  bool answering = true;      // answers EnqueueStream, EnqueueBatch and Ack; otherwise these wait
+  std::set<uint64_t> cuts;    // breaks the stream after accepting these messages, without an answer; the first is 1
+  std::string poison;         // a task with this payload ends the stream with INVALID_ARGUMENT
+  bool rejects = false;       // ends every EnqueueStream with UNAUTHENTICATED
   std::map<std::string, std::deque<google::rpc::Status>> task_errors;  // by payload, for the next attempts of that task
   std::deque<grpc::Status> batch_errors;                               // for the next calls
   std::deque<grpc::Status> dequeue_errors;                             // for the next calls; the tasks are kept
@@ -198,6 +206,18 @@ class FakeNode {
       response->set_status(grpc::health::v1::HealthCheckResponse::SERVING);
       return grpc::Status::OK;
     }
+  };
+
+  // Answers at once. A set finishes with the third call that wants to wait for it.
+  class Sets final : public v1::SetService::Service {
+    grpc::Status GetSet(grpc::ServerContext*, const v1::GetSetRequest* request, v1::GetSetResponse* response) override {
+      const bool finished = request->wait().seconds() > 0 && ++waits_ >= 3;
+      response->mutable_set()->set_state(finished ? v1::SET_STATE_FINISHED : v1::SET_STATE_CLOSED);
+      return ++calls_ > 4 ? grpc::Status(grpc::StatusCode::NOT_FOUND, "asked too often") : grpc::Status::OK;
+    }
+
+    std::atomic<int> calls_ = 0;
+    std::atomic<int> waits_ = 0;
   };
 
   class Queue final : public v1::QueueService::Service {
@@ -390,6 +410,37 @@ class FakeNode {
       return grpc::Status::OK;
     }
 
+    grpc::Status CompleteAndEnqueue(grpc::ServerContext*, const v1::CompleteAndEnqueueRequest* request,
+                                    v1::CompleteAndEnqueueResponse* response) override {
+      const std::lock_guard lock(cluster_.mutex);
+      const std::string& id = request->lease().task_id();
+      ++node_.completion_attempts[id];
+      cluster_.changed.notify_all();
+      if (node_.completion_errors.contains(id)) return ToGrpc(node_.completion_errors[id]);
+      node_.completed.push_back(id);
+      response->set_status(v1::ACK_STATUS_OK);
+      return grpc::Status::OK;
+    }
+
+    grpc::Status Settle(grpc::ServerContext* context, const v1::SettleRequest* request,
+                        v1::SettleResponse* response) override {
+      {
+        const std::lock_guard lock(cluster_.mutex);
+        node_.settles.push_back(*request);
+        if (!node_.settle_error.ok()) return node_.settle_error;
+      }
+      for (const v1::SettlePart& part : request->parts()) {
+        v1::SettleResult& result = *response->add_results();
+        grpc::Status status;
+        if (part.has_ack()) status = Ack(context, &part.ack(), result.mutable_ack());
+        if (part.has_nack()) status = Nack(context, &part.nack(), result.mutable_nack());
+        if (part.has_extend()) status = ExtendLease(context, &part.extend(), result.mutable_extend());
+        if (part.has_complete()) status = CompleteAndEnqueue(context, &part.complete(), result.mutable_complete());
+        if (!status.ok() && !result.mutable_error()->ParseFromString(status.error_details())) return status;
+      }
+      return grpc::Status::OK;
+    }
+
    private:
     void HandOut(const v1::EnqueueStreamResponse& response) {
       for (const v1::EnqueueStreamResult& added : response.results()) {
@@ -576,6 +627,7 @@ class FakeNode {
   FakeCluster& cluster_;
   const uint32_t id_;
   Health health_;
+  Sets sets_;
   Queue queue_;
   Status status_;
   Admin admin_;

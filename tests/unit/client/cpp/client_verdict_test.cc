@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <optional>
 #include <type_traits>
 
 #include "client/cpp/work/outcome_text.h"
@@ -16,6 +17,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Pair;
+using ::testing::UnorderedElementsAre;
 
 class Verdicts : public ::testing::Test {
  protected:
@@ -61,6 +63,114 @@ TEST_F(Verdicts, EachOneReachesTheNodeAsWhatItSays) {
   EXPECT_THAT(cluster_.acked, ElementsAre("0"));
   EXPECT_THAT(cluster_.rejected, ElementsAre("4"));
   EXPECT_THAT(cluster_.not_begun, ElementsAre("7"));
+}
+
+class SharedVerdicts : public Verdicts {
+ protected:
+  ~SharedVerdicts() override {
+    if (worker_.has_value()) worker_->Hurry();
+  }
+
+  static Verdict Next(size_t bytes = 1) { return Verdict::Done().Then("next", std::string(bytes, 'x')); }
+
+  // Handles a task for each verdict, with the ids "0", "1" and so on. Meanwhile, two acks have no answer.
+  void HandleBehindAcks(std::vector<Verdict> verdicts) {
+    node_.answering = false;
+    for (int i = 0; i < 2; ++i) {
+      v1::LeaseRef lease;
+      lease.set_task_id("earlier");
+      client_.AckAsync("", lease, nullptr);
+    }
+    verdicts.push_back(Verdict::Leave());  // its handler begins when the others have been passed on
+    Start(std::move(verdicts));
+    EXPECT_TRUE(cluster_.Await([&] { return node_.answering; }));
+  }
+
+  void Start(std::vector<Verdict> verdicts) {
+    auto look = cluster_.Look();
+    for (size_t i = 0; i < verdicts.size(); ++i) {
+      cluster_.to_lease.emplace_back().set_task_id(std::to_string(i));
+      cluster_.to_lease.back().set_lease_token(7);
+    }
+    look.unlock();
+    worker_.emplace(client_, WorkerOptions{.tasks_max = verdicts.size()}, [this, verdicts](const v1::LeasedTask& task) {
+      const size_t number = std::stoul(task.task_id());
+      const auto in_handler = cluster_.Look();
+      if (number + 1 == verdicts.size()) node_.answering = true;
+      cluster_.changed.notify_all();
+      return verdicts.at(number);
+    });
+  }
+
+  void MakeRoom() {
+    const auto look = cluster_.Look();
+    node_.completion_errors.clear();
+  }
+
+  std::optional<Worker> worker_;
+};
+
+TEST_F(SharedVerdicts, ThoseThatWaitShareOneSettleWithOnePartForTheAcks) {
+  HandleBehindAcks({Verdict::Done(), Next(), Verdict::Retry("busy"), Verdict::Done(), Next()});
+  EXPECT_TRUE(worker_->Wait().ok());
+  const auto look = cluster_.Look();
+  ASSERT_EQ(node_.settles.size(), 1U);
+  EXPECT_EQ(node_.settles[0].parts_size(), 4);
+  EXPECT_THAT(cluster_.acked, UnorderedElementsAre("earlier", "earlier", "0", "3"));
+  EXPECT_THAT(node_.completed, ElementsAre("1", "4"));
+  EXPECT_THAT(cluster_.nacked, ElementsAre("2: busy"));
+}
+
+TEST_F(SharedVerdicts, ALoneOneOrALargeOneGoesAsItsPlainCall) {
+  HandleBehindAcks({Next(200'000), Next(200'000), Next()});
+  EXPECT_TRUE(worker_->Wait().ok());
+  const auto look = cluster_.Look();
+  EXPECT_THAT(node_.settles, IsEmpty());
+  EXPECT_EQ(node_.completed.size(), 3U);
+}
+
+TEST_F(SharedVerdicts, ASettleHasAtMostAThousandFollowUps) {
+  Verdict many = Verdict::Done();
+  many.follow_ups.resize(400);
+  HandleBehindAcks({many, many, many, many});
+  EXPECT_TRUE(worker_->Wait().ok());
+  const auto look = cluster_.Look();
+  EXPECT_EQ(node_.settles.size(), 2U);
+}
+
+TEST_F(SharedVerdicts, APartIsRejectedOrWaitsForRoomAlone) {
+  node_.completion_errors = {{"0", testing::FilaError(8, "QUEUE_FULL", 1)}, {"1", testing::FilaError(3, "INVALID")}};
+  HandleBehindAcks({Next(), Next(), Next()});
+  EXPECT_TRUE(cluster_.Await([&] { return node_.completion_attempts["0"] > 2 && !cluster_.rejected.empty(); }));
+  MakeRoom();
+  EXPECT_TRUE(worker_->Wait().ok());
+  const auto look = cluster_.Look();
+  EXPECT_THAT(node_.completed, ElementsAre("2", "0"));
+  EXPECT_THAT(cluster_.rejected, ElementsAre("1"));
+  EXPECT_EQ(node_.completion_attempts["1"], 1);
+}
+
+TEST_F(SharedVerdicts, PlainCallsThatWaitForRoomHoldUpNoAck) {
+  for (const char* id : {"0", "1"}) node_.completion_errors[id] = testing::FilaError(8, "QUEUE_FULL", 1);
+  Start({Next(), Next(), Verdict::Done()});
+  // Such a call makes about 20 attempts before it ends.
+  EXPECT_TRUE(cluster_.Await([&] { return !cluster_.acked.empty() || node_.completion_attempts["0"] > 15; }));
+  auto look = cluster_.Look();
+  EXPECT_THAT(cluster_.acked, ElementsAre("2"));
+  look.unlock();
+  MakeRoom();
+  EXPECT_TRUE(worker_->Wait().ok());
+}
+
+TEST_F(SharedVerdicts, ThePartsOfARefusedSettleGoAlone) {
+  node_.settle_error = testing::ToGrpc(testing::FilaError(3, "REQUEST_TOO_LARGE"));
+  HandleBehindAcks({Next(), Verdict::Done(), Verdict::Retry("busy")});
+  EXPECT_TRUE(worker_->Wait().ok());
+  const auto look = cluster_.Look();
+  EXPECT_EQ(node_.settles.size(), 1U);
+  EXPECT_THAT(node_.completed, ElementsAre("0"));
+  EXPECT_THAT(cluster_.acked, UnorderedElementsAre("earlier", "earlier", "1"));
+  EXPECT_THAT(cluster_.nacked, ElementsAre("2: busy"));
 }
 
 TEST_F(Verdicts, OnlyFailuresAreLogged) {
