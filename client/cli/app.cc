@@ -1,6 +1,10 @@
 // Parses the command line of `fila` and runs the command.
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <array>
 #include <ostream>
+#include <set>
+#include <string_view>
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/completion.h"
@@ -18,10 +22,37 @@ constexpr char kCommandFooter[] =
     "All commands accept --server, --json, --timeout, --direct, --tls-ca, --tls-cert, --tls-key and --token-file: see "
     "fila --help";
 
+struct Declaration {
+  std::string_view command;
+  void (*declare)(Command);
+};
+constexpr auto kDeclarations = std::to_array<Declaration>({
+    {"enqueue", DeclareEnqueue},
+    {"work", DeclareWork},
+    {"status", DeclareStatus},
+    {"health", DeclareHealth},
+    {"queue", DeclareQueue},
+    {"worker", DeclareWorker},
+    {"task", DeclareTask},
+    {"group", DeclareGroup},
+    {"schedule", DeclareSchedule},
+    {"dlq", DeclareDlq},
+    {"failure", DeclareFailure},
+    {"set", DeclareSet},
+    {"export", DeclareExport},
+    {"apply", DeclareApply},
+    {"outbox", DeclareOutbox},
+    {"cluster", DeclareCluster},
+    {"bench", DeclareBench},
+    {"inspect", DeclareInspect},
+    {"completion", DeclareCompletion},
+});
+
 // The options of all commands, and the values given.
 class CommandLine {
  public:
-  CommandLine() {
+  // Declaring all commands takes milliseconds. So if `first_word` names one, it declares only that.
+  explicit CommandLine(std::string_view first_word) {
     app_.require_subcommand(1)->fallthrough();
     app_.set_version_flag("--version", std::string("fila ") + Version());
     const Command fila{&app_, &invocation_};
@@ -45,14 +76,16 @@ class CommandLine {
          "send it without TLS beyond loopback, as within a service mesh");
     fila.Duration("--timeout", common_.timeout, "time limit for one request, including retries", absl::Milliseconds(1),
                   absl::Hours(24));
-    app_.footer(kCommandFooter);  // subcommands copy it when they are added
-    for (const auto declare :
-         {DeclareEnqueue, DeclareWork, DeclareStatus, DeclareHealth, DeclareQueue, DeclareWorker, DeclareTask,
-          DeclareGroup, DeclareSchedule, DeclareDlq, DeclareFailure, DeclareSet, DeclareExport, DeclareApply,
-          DeclareOutbox, DeclareCluster, DeclareBench, DeclareInspect, DeclareCompletion}) {
-      declare(fila);
+    const auto named = std::ranges::find(kDeclarations, first_word, &Declaration::command);
+    if (named == kDeclarations.end()) {
+      DeclareTheRest();
+    } else {
+      Declare(*named);
     }
-    app_.footer("");
+  }
+
+  void DeclareTheRest() {
+    for (const Declaration& declaration : kDeclarations) Declare(declaration);
   }
 
   // Throws CLI::ParseError.
@@ -94,12 +127,21 @@ class CommandLine {
   CLI::App& app() { return app_; }
 
  private:
+  void Declare(const Declaration& declaration) {
+    if (!declared_.insert(declaration.command).second) return;
+    app_.footer(kCommandFooter);  // subcommands copy it when they are added
+    declaration.declare({&app_, &invocation_});
+    app_.footer("");
+  }
+
   bool CallsNodes() const {
-    const bool prints_schema = app_.got_subcommand("outbox") && app_.get_subcommand("outbox")->got_subcommand("schema");
-    return !prints_schema && !app_.got_subcommand("inspect") && !app_.got_subcommand("completion");
+    const CLI::App& command = *app_.get_subcommands().front();
+    const std::string& name = command.get_name();
+    return name == "outbox" ? !command.got_subcommand("schema") : name != "inspect" && name != "completion";
   }
 
   CLI::App app_{"Adds tasks to Fila's queues, works on them, and shows the cluster.", "fila"};
+  std::set<std::string_view> declared_;
   Invocation invocation_;
   Common common_;
   client::SecurityFiles security_;
@@ -108,13 +150,14 @@ class CommandLine {
 }  // namespace
 
 int Run(int argc, const char* const* argv, Console& console) {
-  CommandLine line;
+  CommandLine line(argc > 1 ? argv[1] : "");
   try {
     if (argc > 1 && argv[1] == kCompleteCommand) return line.Complete({argv + 2, argv + argc}, console);
     line.Parse({argv + 1, argv + argc}, console);
   } catch (const CLI::Success& asked) {  // --help, --version
     return line.app().exit(asked, console.out, console.err);
   } catch (const CLI::ParseError& error) {
+    line.DeclareTheRest();  // the advice can name another command
     console.err << "fila: " << Escape(DescribeMistake(line.app(), error)) << std::endl;
     return kExitWrongUse;
   }

@@ -4,14 +4,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cstdlib>
 #include <iostream>
 #include <string>
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
 #include "client/cli/base/command.h"
-#include "client/cli/base/grpc_lifetime.h"
 #include "client/cli/base/interruptible_input.h"
 #include "client/cli/base/output.h"
 #include "client/cli/base/secrets.h"
@@ -60,8 +58,7 @@ int main(int argc, char** argv) {
                              .err_is_terminal = isatty(STDERR_FILENO) == 1,
                              .out_is_terminal = isatty(STDOUT_FILENO) == 1};
   const int code = fila::cli::Run(argc, arguments.data(), console);
-  if (fila::cli::EndGrpc()) return code;
   std::cout.flush();
   err.flush();
-  std::_Exit(code);
+  _exit(code);  // see grpc_lifetime.h
 }

@@ -3,16 +3,10 @@
 #include <grpc/grpc.h>
 
 #include <atomic>
-#include <chrono>
 #include <csignal>
-#include <future>
-#include <thread>
-#include <utility>
 
 namespace fila::cli {
 namespace {
-
-constexpr std::chrono::milliseconds kGrpcShutdownPatience{100};
 
 std::atomic<bool> grpc_is_kept = false;
 
@@ -29,14 +23,8 @@ void KeepGrpc() {
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
 
-bool EndGrpc() {
-  if (!grpc_is_kept.exchange(false)) return true;
-  std::packaged_task<void()> shutdown(grpc_shutdown);
-  const std::future<void> done = shutdown.get_future();
-  std::thread thread(std::move(shutdown));
-  const bool ended = done.wait_for(kGrpcShutdownPatience) == std::future_status::ready;
-  ended ? thread.join() : thread.detach();
-  return ended;
+void EndGrpc() {
+  if (grpc_is_kept.exchange(false)) grpc_shutdown();
 }
 
 }  // namespace fila::cli

@@ -1,5 +1,5 @@
 // gRPC shuts down with its last connection. If a write ever had to wait for a full link, that takes up to 10 s, and a
-// command that has done its work would seem to hang. So the program shuts gRPC down itself, and doesn't wait long.
+// command that has done its work would seem to hang. So the program keeps gRPC running, and ends without destructors.
 #ifndef FILA_CLIENT_CLI_BASE_GRPC_LIFETIME_H_
 #define FILA_CLIENT_CLI_BASE_GRPC_LIFETIME_H_
 
@@ -7,8 +7,8 @@ namespace fila::cli {
 
 // Keeps gRPC running until EndGrpc. Thread-safe, and can be repeated.
 void KeepGrpc();
-// Returns false if gRPC is still busy after a moment. The process must then end without destructors.
-bool EndGrpc();
+// For a process that must end in the usual way, as under a leak checker.
+void EndGrpc();
 
 }  // namespace fila::cli
 

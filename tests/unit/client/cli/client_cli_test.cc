@@ -24,8 +24,8 @@ namespace fila::cli {
 namespace {
 
 #ifdef __SANITIZE_ADDRESS__
-// Commands keep gRPC running, and only main() ends it. But the leak checker overlooks a running thread whose id an
-// earlier thread had, and reports that thread's memory.
+// Commands keep gRPC running. But the leak checker overlooks a running thread whose id an earlier thread had, and
+// reports that thread's memory.
 struct GrpcEndsAfterTheTests : ::testing::Environment {
   void TearDown() override {
     grpc_init();  // so that the shutdown is ours to wait for
@@ -35,6 +35,19 @@ struct GrpcEndsAfterTheTests : ::testing::Environment {
 };
 const ::testing::Environment* const kGrpcEnds = ::testing::AddGlobalTestEnvironment(new GrpcEndsAfterTheTests);
 #endif
+
+TEST(SetWait, LetsTheNodeWaitAndPausesAfterEarlyAnswers) {
+  FakeCluster cluster;
+  const FakeNode node(cluster, 1);
+  const auto began = std::chrono::steady_clock::now();
+  const Ran ran = RunFila({"set", "wait", "album", "--server", node.address()});
+  EXPECT_EQ(ran.code, kExitDone) << ran.err;
+  EXPECT_GE(std::chrono::steady_clock::now() - began, std::chrono::milliseconds(500));
+}
+
+TEST(CommandLine, AdviceNamesCommandsBesideTheOneThatWasBegun) {
+  EXPECT_NE(RunFila({"queue", "snapshot"}).err.find("did you mean fila cluster snapshot?"), std::string::npos);
+}
 
 TEST(CommandLine, WrongUseIsExitCode2AndOneLine) {
   const std::vector<std::vector<std::string>> wrong = {
