@@ -10,6 +10,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 # As part of another project (add_subdirectory), only the client library is built.
 option(FILA_PROGRAMS "Build filad and fila, not just the client library" ${PROJECT_IS_TOP_LEVEL})
 option(FILA_TESTS "Build the tests; needs FILA_PROGRAMS" ${PROJECT_IS_TOP_LEVEL})
+option(FILA_STATIC_COMMAND "On Debian 12, link gRPC and RocksDB into fila, so that it starts sooner" ON)
 option(FILA_WERROR "Treat warnings as errors, as development and CI do" OFF)
 set(FILA_VERSION "" CACHE STRING "What filad and fila report as their version; empty: that of the project")
 

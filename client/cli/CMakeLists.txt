@@ -38,5 +38,4 @@ foreach(header curl/curl.h brotli/decode.h zlib.h zstd.h libpq-fe.h)
   target_include_directories(fila_cli SYSTEM PUBLIC ${${folder}})
 endforeach()
 
-add_executable(fila main.cc)
-target_link_libraries(fila PRIVATE fila_cli fila_allocator fila_library_log)
+include(program.cmake)

@@ -144,6 +144,15 @@ def run_local_keeps_its_data_if_the_backup_is_missing(_):
             check(ran.returncode == 2 and "can't read the backup" in ran.stderr, f"it must say why: {ran}")
 
 
+def the_command_loads_large_libraries_only_where_it_cannot_contain_them(_):
+    def large(program):
+        return re.findall(r"lib(?:grpc\+\+|protobuf|rocksdb)\.so\S*(?= =>)", output_of("ldd", PROGRAMS / program))
+
+    of_node = large("filad")
+    contained = {"libgrpc++.so.1.51", "librocksdb.so.7.8"} <= set(of_node) and os.uname().machine == "x86_64"
+    check(bool(large("fila")) != contained, f"fila loads {large('fila')}, and filad loads {of_node}")
+
+
 def systemd_hears_how_the_node_is(node):
     """Last, because it stops the node."""
     node.kill(1, signal.SIGTERM)
@@ -154,7 +163,7 @@ def systemd_hears_how_the_node_is(node):
 
 TESTS = (bash_completes_on_tab, zsh_completes_on_tab, fish_completes, a_shell_never_waits_for_the_cluster,
          run_local_cleans_up_after_a_killed_node, run_local_keeps_its_data_if_the_backup_is_missing,
-         systemd_hears_how_the_node_is)
+         the_command_loads_large_libraries_only_where_it_cannot_contain_them, systemd_hears_how_the_node_is)
 
 if __name__ == "__main__":
     with contextlib.closing(Node()) as shared:
