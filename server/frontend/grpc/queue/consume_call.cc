@@ -245,7 +245,7 @@ bool ConsumeCall::WantsTasks() const {
 }
 
 void ConsumeCall::Lease() {
-  if (slots_ && slots_->is_silent()) return PauseLeasing();
+  if (slots_ && slots_->pulse().is_overdue()) return PauseLeasing();
   const absl::Duration until_deadline = UntilDeadline(*context_);
   if (until_deadline < 2 * kWaitMargin) return;  // the call is about to end
   const absl::Duration wait = std::min(until_deadline - kWaitMargin, kWaitMax);
@@ -302,7 +302,7 @@ void ConsumeCall::OnPauseOver() {
 // A worker that is busy sends nothing but the answers to pings.
 void ConsumeCall::OnRenewed() {
   std::lock_guard lock(mutex_);
-  if (slots_ && slots_->seems_alive()) visit_.Hear();
+  if (slots_ && slots_->pulse().seems_alive()) visit_.Hear();
 }
 
 void ConsumeCall::AddTasks(storage::v1::LeaseOutcome&& outcome) {
@@ -311,7 +311,7 @@ void ConsumeCall::AddTasks(storage::v1::LeaseOutcome&& outcome) {
     lease.set_task_id(task.task_id());
     lease.set_token(task.token());
   }
-  if (ending_ || no_more_tasks_ || (slots_ && slots_->is_silent())) return ReturnUnbegun();
+  if (ending_ || no_more_tasks_ || (slots_ && slots_->pulse().is_overdue())) return ReturnUnbegun();
   if (slots_) slots_->Fill(outcome);
   v1::DequeueResponse tasks;
   FillDequeue(lease_.queue(), std::move(outcome), &tasks);

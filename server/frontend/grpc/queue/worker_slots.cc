@@ -42,16 +42,6 @@ uint64_t WorkerSlots::free() const {
   return concurrency_ - std::min<uint64_t>(concurrency_, keeper_->SlotsTaken(stream_));
 }
 
-bool WorkerSlots::is_silent() const {
-  const Pulse pulse = pulse_();
-  return pulse.silence > pulse.answer_due_after();
-}
-
-bool WorkerSlots::seems_alive() const {
-  const Pulse pulse = pulse_();
-  return pulse.silence <= pulse.healthy_silence_max();
-}
-
 bool WorkerSlots::HasEnded() {
   std::ranges::move(keeper_->TakeEnded(stream_), std::back_inserter(ended_));
   return !ended_.empty();

@@ -31,10 +31,7 @@ class WorkerSlots {
   // Whether the worker has settled all its tasks, and knows of all that have ended.
   bool empty() { return keeper_->SlotsTaken(stream_) == 0 && !HasEnded(); }
 
-  // Whether the answer to a ping is overdue. Such a worker reads nothing, and each task would cost an attempt there.
-  bool is_silent() const;
-  // Whether it is no more silent than a worker can be in its handler.
-  bool seems_alive() const;
+  Pulse pulse() const { return pulse_(); }
   bool stranded() const { return keeper_->stranded(); }
 
   void Fill(const storage::v1::LeaseOutcome& leased) { keeper_->Keep(stream_, leased); }
@@ -49,7 +46,7 @@ class WorkerSlots {
   const uint64_t concurrency_;
   const std::function<Pulse()> pulse_;
   const LeaseKeeper::StreamId stream_;
-  std::deque<v1::EndedLease> ended_;  // not told yet
+  std::deque<v1::EndedLease> ended_;  // not sent yet
 };
 
 }  // namespace fila::api

@@ -23,6 +23,10 @@ struct Pulse {
   absl::Duration answer_due_after() const { return ping_after + absl::Milliseconds(1'500); }
   // While no thread of a program is inside gRPC's C core, that looks at its connections only every 5 s.
   absl::Duration healthy_silence_max() const { return answer_due_after() + absl::Seconds(5); }
+  // Such a worker reads nothing, and each task would cost an attempt there.
+  bool is_overdue() const { return silence > answer_due_after(); }
+  // It is no more silent than a worker can be in its handler.
+  bool seems_alive() const { return silence <= healthy_silence_max(); }
 };
 
 }  // namespace fila::api
