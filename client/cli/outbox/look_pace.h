@@ -40,9 +40,9 @@ class LookPace {
   }
 
  private:
-  static constexpr absl::Duration kPauseMin = absl::Milliseconds(1);
+  static constexpr absl::Duration kPauseMin = absl::Milliseconds(2);
   static constexpr absl::Duration kIdlePause = absl::Milliseconds(25);
-  static constexpr int kQuietShare = 100;  // the pause grows with the time since the last row
+  static constexpr int kQuietShare = 10;  // the pause grows with the time since the last row
   // Deleted rows slow the search until a vacuum removes them. The relay then gives up its short pauses first.
   static constexpr int kQuickRestFactor = 4;
   static constexpr absl::Duration kQuickSearchMax = absl::Microseconds(250);

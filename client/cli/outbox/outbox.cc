@@ -73,7 +73,7 @@ void DeclareOutbox(Command fila) {
     command.Text("--schema", to.schema, "the table's schema; by default, the search_path decides").Type("NAME");
   }
   run.Duration("--poll-interval", to.poll_interval,
-               "look for new rows at this fixed pace; by default, every 1ms while rows come, and every 25ms when idle",
+               "look for new rows at this fixed pace; by default, every 2ms after a row, slowing to 25ms",
                absl::Milliseconds(1), absl::Minutes(1));
   status.Number("--limit", to.limit, "list at most this many refused rows and full groups; 0 lists all [20]", 0,
                 kCountMax);

@@ -23,14 +23,19 @@ constexpr absl::Duration kSetRetryPause = absl::Seconds(1);
 constexpr absl::Duration kWaitingSetsExpectedFor = absl::Minutes(1);
 constexpr absl::Duration kResistingRetryPause = absl::Seconds(10);
 constexpr size_t kFewRows = 32;
+// The transaction around a search costs more than the search for few rows. So quick looks go without it for this long
+// after a search that had it. They only choose the queues to read, and each read has the transaction's settings.
+constexpr absl::Duration kBareLooksFor = absl::Milliseconds(25);
 constexpr size_t kResistingRowsMax = 10'000;  // each read names them all
 
 // The table grows and shrinks faster than its statistics, so the planner must be kept on the index. It does that by
 // raising the costs of other plans, which would switch on the compiler. Row-level security becomes an error,
 // because it would silently hide rows, or keep them from being deleted.
 constexpr char kBeginSql[] = R"(BEGIN ISOLATION LEVEL READ COMMITTED;
-SET LOCAL statement_timeout = $0; SET LOCAL idle_in_transaction_session_timeout = $1; SET LOCAL enable_seqscan = off;
-SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; SET LOCAL jit = off; SET LOCAL row_security = off;)";
+SELECT set_config('statement_timeout', '$0', true), set_config('idle_in_transaction_session_timeout', '$1', true),
+       set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
+       set_config('enable_sort', 'off', true), set_config('jit', 'off', true),
+       set_config('row_security', 'off', true);)";
 
 // Other users see only a session's name. PgBouncer keeps that for each client.
 constexpr char kEndOpeningSql[] = R"(
@@ -46,7 +51,7 @@ WITH RECURSIVE found(name) AS (
   FROM found WHERE name IS NOT NULL)
 SELECT name, extract(epoch FROM clock_timestamp() - statement_timestamp()) FROM found LIMIT $1;)";
 
-// Gives the same while few rows wait, but with a name for each row. It is much cheaper to plan.
+// Lists the queue of each of the first rows. While few rows wait, that finds all queues, and is much cheaper to plan.
 constexpr char kQueuesOfFewRowsSql[] = R"(
 (SELECT queue::text, NULL::float8 FROM $0 WHERE $1 ORDER BY 1 LIMIT $2)
 UNION ALL SELECT NULL, date_part('epoch', timestamptz_mi(clock_timestamp(), statement_timestamp()));)";
@@ -265,7 +270,8 @@ size_t OutboxTable::relayed_but_unmarked() const {
 
 absl::StatusOr<OutboxTable::Queues> OutboxTable::FindQueues(const std::optional<std::string>& after) {
   if (!after.has_value() && !crowded_) {
-    absl::StatusOr<Queues> few = Search(absl::Substitute(kQueuesOfFewRowsSql, name(), IsWaiting(), kFewRows));
+    absl::StatusOr<Queues> few =
+        Search(absl::Substitute(kQueuesOfFewRowsSql, name(), IsWaiting(), kFewRows), bare_until_);
     if (!few.ok()) return few;
     std::vector<std::string>& names = few->names;
     crowded_ = names.size() == kFewRows;
@@ -273,14 +279,18 @@ absl::StatusOr<OutboxTable::Queues> OutboxTable::FindQueues(const std::optional<
     if (!crowded_) return few;
   }
   const std::string start = after.has_value() ? "WHERE queue > " + database_.Literal(*after) : "";
-  absl::StatusOr<Queues> queues = Search(absl::Substitute(kFindQueuesSql, start, kRoundRowsMax, WaitingRows()));
+  absl::StatusOr<Queues> queues =
+      Search(absl::Substitute(kFindQueuesSql, start, kRoundRowsMax, WaitingRows()), absl::InfinitePast());
   if (queues.ok() && !after.has_value() && queues->names.empty()) crowded_ = false;
   return queues;
 }
 
-absl::StatusOr<OutboxTable::Queues> OutboxTable::Search(const std::string& search) {
-  const auto found = database_.Run(locked_ ? search : Begin() + search + "COMMIT");
+absl::StatusOr<OutboxTable::Queues> OutboxTable::Search(const std::string& search, absl::Time bare_until) {
+  const absl::Time now = SinceBoot();
+  const bool is_bare = locked_ || now < bare_until;
+  const auto found = database_.Run(is_bare ? search : Begin() + search + "COMMIT");
   if (!found.ok()) return found.status();
+  if (!is_bare) bare_until_ = now + kBareLooksFor;
   const int last = found->size() - 1;
   Queues queues{.names = {}, .more = !found->IsNull(last, 0), .cost = absl::Seconds(found->Number(last, 1))};
   for (int i = 0; i <= last && !found->IsNull(i, 0); ++i) queues.names.push_back(found->Text(i, 0));

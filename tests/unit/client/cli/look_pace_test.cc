@@ -13,9 +13,9 @@ TEST(LookPace, IsQuickWhileRowsComeAndThenSlowsDown) {
   EXPECT_EQ(pace.NextPause(kRowCame, {}), absl::Milliseconds(25)) << "it has seen no row yet";
   pace.NoteRows(kRowCame);
   EXPECT_EQ(pace.NextPause(kRowCame, {}), absl::ZeroDuration());
-  EXPECT_EQ(pace.NextPause(kRowCame, {}), absl::Milliseconds(1));
-  EXPECT_EQ(pace.NextPause(kRowCame + absl::Seconds(1), {}), absl::Milliseconds(10));
-  EXPECT_EQ(pace.NextPause(kRowCame + absl::Seconds(3), {}), absl::Milliseconds(25));
+  EXPECT_EQ(pace.NextPause(kRowCame, {}), absl::Milliseconds(2));
+  EXPECT_EQ(pace.NextPause(kRowCame + absl::Milliseconds(100), {}), absl::Milliseconds(10));
+  EXPECT_EQ(pace.NextPause(kRowCame + absl::Milliseconds(300), {}), absl::Milliseconds(25));
 }
 
 TEST(LookPace, SparesADatabaseForWhichLooksAreDear) {
