@@ -1,7 +1,10 @@
 #include "server/security/refusal_log.h"
 
 #include <chrono>
+#include <condition_variable>
+#include <deque>
 #include <mutex>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -10,6 +13,46 @@
 #include "server/common/log.h"
 
 namespace fila::security {
+namespace {
+
+// Logs on a thread of its own. A stalled log must not let one refused caller block a thread that serves all others.
+class RefusalWriter {
+ public:
+  RefusalWriter() {
+    std::thread([this] { Run(); }).detach();
+  }
+  ~RefusalWriter() = delete;  // its thread never ends
+
+  void Add(const std::string& source, std::string line) {
+    const absl::Time now = absl::UnixEpoch() + absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch());
+    const std::lock_guard lock(mutex_);
+    if (lines_.size() >= kRefusalSourcesMax * kRefusalLinesPerSourceMax) return;
+    const std::optional<uint64_t> left_out = limit_.Admit(source, line, now);
+    if (!left_out) return;
+    if (*left_out > 0) absl::StrAppend(&line, " left_out=", *left_out);
+    lines_.push_back(std::move(line));
+    added_.notify_one();
+  }
+
+ private:
+  [[noreturn]] void Run() {
+    for (;;) {
+      std::unique_lock lock(mutex_);
+      added_.wait(lock, [this] { return !lines_.empty(); });
+      const std::string line = std::move(lines_.front());
+      lines_.pop_front();
+      lock.unlock();
+      LOG(WARNING) << line;
+    }
+  }
+
+  std::mutex mutex_;
+  std::condition_variable added_;
+  RefusalLimit limit_;
+  std::deque<std::string> lines_;
+};
+
+}  // namespace
 
 std::optional<uint64_t> RefusalLimit::Admit(const std::string& source, const std::string& line, absl::Time now) {
   if (now - period_began_ >= kRefusalPeriod) {
@@ -25,16 +68,10 @@ std::optional<uint64_t> RefusalLimit::Admit(const std::string& source, const std
 }
 
 void LogRefusal(absl::string_view event, absl::string_view address, absl::string_view details) {
-  static std::mutex mutex;
-  static auto* const limit = new RefusalLimit;
+  static auto* const writer = new RefusalWriter;
   const std::optional<IpAddress> parsed = IpAddress::Parse({address.data(), address.size()});
   const std::string source = absl::StrCat(event, parsed ? parsed->Subscriber().ToString() : "");
-  const std::string line = absl::StrCat(event, " address=", Quoted(address), " ", details);
-  const absl::Time now = absl::UnixEpoch() + absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch());
-  std::unique_lock lock(mutex);
-  const std::optional<uint64_t> left_out = limit->Admit(source, line, now);
-  lock.unlock();
-  if (left_out) LOG(WARNING) << line << (*left_out == 0 ? "" : absl::StrCat(" left_out=", *left_out));
+  writer->Add(source, absl::StrCat(event, " address=", Quoted(address), " ", details));
 }
 
 void LogRefusedLogin(absl::string_view port, absl::string_view address, absl::string_view reason) {

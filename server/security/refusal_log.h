@@ -31,7 +31,7 @@ class RefusalLimit {
   uint64_t left_out_ = 0;
 };
 
-// Logs `event address="…" details`, within the limits of the process. Thread-safe.
+// Logs `event address="…" details`, within the limits of the process. Thread-safe, and never blocks.
 void LogRefusal(absl::string_view event, absl::string_view address, absl::string_view details);
 
 // The same for a caller whose token or certificate is refused. `port` is "grpc", "http" or "json".

@@ -3,11 +3,13 @@
 
 import contextlib
 import json
+import os
 import pathlib
 import re
 import shutil
 import socket
 import ssl
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -71,6 +73,7 @@ class Log(WithFolder):
         self.assertIn("PERMISSION_DENIED", self.over_json("127.0.0.4", "of-erin"))
         self.assertEqual(self.over_http(cluster, "127.0.0.5", "of-erin", "/v1/queues/mail/tasks", {"payload": ""}), 403)
         cluster.shell("echo guess >wrong && ! fila --token-file wrong queue list")
+        wait_until("the last refusal is logged", lambda: "port=grpc" in cluster.log(1))
         log = cluster.log(1)
         for number, port in ((1, "grpc"), (2, "http"), (3, "http"), (4, "json")):
             self.assertIn(f'login_refused address="127.0.0.{number}" port={port} reason="the token is unknown', log)
@@ -80,6 +83,24 @@ class Log(WithFolder):
         self.assertLess(flood, 10)
         self.assertGreaterEqual(flood + sum(map(int, re.findall(r"left_out=(\d+)", log))), 100)
         self.assertNotIn("guess", log)
+
+    def test_a_refusal_holds_up_nobody_while_the_log_is_stalled(self):
+        class Piped(Cluster):
+            def _start(self, node, command, environment):
+                self._processes[node] = subprocess.Popen(command, stderr=subprocess.PIPE, env=environment)
+                return self._processes[node]
+
+        cluster = self.enterContext(Piped((1,)).guard("of-dana", caller("dana", "of-dana", enqueue=["mail"])))
+        log = cluster._processes[1].stderr
+        self.addCleanup(log.close)  # or the node would wait for it when it stops
+        filler = os.open(f"/proc/self/fd/{log.fileno()}", os.O_WRONLY | os.O_NONBLOCK)
+        self.addCleanup(os.close, filler)
+        cluster.call("queues/mail/tasks", {})
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                os.write(filler, b"x")
+        for token, queue, status in (("old", "mail", 401), ("of-dana", "other", 403), ("of-dana", "mail", 200)):
+            self.assertEqual(self.over_http(cluster, "127.0.0.2", token, f"/v1/queues/{queue}/tasks", {}), status)
 
     def test_without_an_auth_file_a_certificate_names_the_caller(self):
         script, pki, other = TOP / "scripts/make-certificates.sh", self.folder / "pki", self.folder / "other"

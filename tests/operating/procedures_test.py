@@ -40,6 +40,7 @@ class Procedures(unittest.TestCase):
         cluster = self.enterContext(Cluster((1,)).guard("of-dana", caller("dana", "of-dana", admin=["*"])))
         cluster.shell("fila queue create mail && fila queue purge mail && ! fila enqueue x")
         cluster.shell("! FILA_CLIENT_TOKEN_FILE= fila queue delete mail")
+        wait_until("the last refusal is logged", lambda: "login_refused" in cluster.log(1))
         changes, refusals = (cluster.shell(command.replace("journalctl -u fila", "cat 1.log"))
                              for command in commands("docs/operate/monitoring.md", "The audit log"))
         self.assertRegex(changes, r'audit method=PurgeQueue caller="dana" address="127.0.0.1" queue="mail"\n$')

@@ -94,7 +94,7 @@ CallEnd WhyNoLeader(const Backend& backend);
 grpc::ServerUnaryReactor* FinishAtOnce(grpc::CallbackServerContext* context, Backend* backend, uint64_t observed,
                                        const grpc::Status& status);
 grpc::ServerUnaryReactor* Refuse(const Arrival& arrival, const Error& error);
-// The status of that.
+// The status with which Refuse ends a call.
 grpc::Status StatusOfRefusal(const ApiEnv& env, const Error& error);
 
 // The error for an enqueue that ended with `end`, which is not kDone. Call this on the replier's thread.

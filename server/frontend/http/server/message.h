@@ -41,8 +41,8 @@ struct Response {
 // Whether the pages at `origin`, such as "http://127.0.0.1:8081", can use this server from a browser.
 using Trusts = std::function<bool(const std::string& origin)>;
 
-// Whether the handler of this request takes only microseconds, and never blocks. It then runs on the server's thread,
-// which asks this.
+// Whether the handler of this request takes at most about a millisecond, and never blocks. It then runs on the server's
+// thread, which asks this.
 using IsQuick = std::function<bool(const Request&)>;
 
 // Answers one request: with Send, or with Begin and any number of Writes. If it is destroyed without a complete answer,

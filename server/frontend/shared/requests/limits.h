@@ -75,7 +75,7 @@ inline constexpr int kMessageBytesMax = (16 << 20) + (64 << 10);
 inline constexpr size_t kHealthWatchersMax = 10'000;
 inline constexpr size_t kEventsPerResponse = 256;
 inline constexpr size_t kBlockingReadsMax = 1'000;
-// WaitTask calls that wait at the same time. That leaves streams of one address, and HTTP connections, for workers.
+// Calls that wait for a task or set at once. That leaves streams of one address, and HTTP connections, for workers.
 inline constexpr size_t kTaskWaitsMax = 7'000;
 
 // What a node's flags set for the calls that it receives.
