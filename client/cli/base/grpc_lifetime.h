@@ -7,7 +7,7 @@ namespace fila::cli {
 
 // Keeps gRPC running until EndGrpc. Thread-safe, and can be repeated.
 void KeepGrpc();
-// For a process that must end in the usual way, as under a leak checker.
+// For tests, whose process ends in the usual way.
 void EndGrpc();
 
 }  // namespace fila::cli

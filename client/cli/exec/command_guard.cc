@@ -12,6 +12,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include <functional>
 #include <numeric>
 #include <string>
 #include <string_view>
@@ -24,6 +25,8 @@ namespace fila::cli {
 namespace {
 
 constexpr size_t kIdleGuardsMax = 32;  // each keeps the memory that the program has changed since its fork
+// Commands inherit the guard's limits, priority and cgroup. So a change of the program's own reaches them this late.
+constexpr std::chrono::seconds kGuardAgeMax{10};
 constexpr size_t kFilesWithoutProcMax = 1024;
 
 // The files that a new program would inherit, without the standard streams.
@@ -37,6 +40,7 @@ std::vector<int> InheritedFiles() {
     files.resize(kFilesWithoutProcMax);
     std::iota(files.begin(), files.end(), 0);
   }
+  // This also drops the directory's own file, which is closed by now.
   std::erase_if(files, [](int file) { return file <= STDERR_FILENO || fcntl(file, F_GETFD) != 0; });
   return files;
 }
@@ -89,14 +93,25 @@ void EndGuard(GuardPool::Guard guard) {
   close(guard.socket);
 }
 
+// Nothing runs below an idle guard, and a stopped one would not notice the end of its socket.
+void EndIdleGuard(GuardPool::Guard guard) {
+  if (waitpid(guard.pid, nullptr, WNOHANG) == 0) kill(guard.pid, SIGKILL);
+  EndGuard(guard);
+}
+
+bool IsTooOld(const GuardPool::Guard& guard) { return std::chrono::steady_clock::now() - guard.forked > kGuardAgeMax; }
+
 }  // namespace
 
 GuardPool::GuardPool() : inherited_(InheritedFiles()) {}
 
-GuardPool::~GuardPool() { std::ranges::for_each(idle_, EndGuard); }
+GuardPool::~GuardPool() { std::ranges::for_each(idle_, EndIdleGuard); }
 
 std::optional<GuardPool::Guard> GuardPool::TakeIdle() {
   const std::lock_guard lock(mutex_);
+  const auto old = std::stable_partition(idle_.begin(), idle_.end(), std::not_fn(IsTooOld));
+  std::for_each(old, idle_.end(), EndIdleGuard);
+  idle_.erase(old, idle_.end());
   if (idle_.empty()) return std::nullopt;
   const Guard guard = idle_.back();
   idle_.pop_back();
@@ -114,7 +129,7 @@ std::optional<GuardPool::Guard> GuardPool::Fork() const {
   if (guard == 0) RunGuard(ends[1], program, kept);
   const int error = errno;
   close(ends[1]);
-  if (guard > 0) return Guard{.pid = guard, .socket = ends[0]};
+  if (guard > 0) return Guard{.pid = guard, .socket = ends[0], .forked = std::chrono::steady_clock::now()};
   close(ends[0]);
   errno = error;
   return std::nullopt;
@@ -122,7 +137,7 @@ std::optional<GuardPool::Guard> GuardPool::Fork() const {
 
 bool GuardPool::Keep(Guard guard) {
   const std::lock_guard lock(mutex_);
-  if (idle_.size() == kIdleGuardsMax) return false;
+  if (idle_.size() == kIdleGuardsMax || IsTooOld(guard)) return false;
   idle_.push_back(guard);
   return true;
 }

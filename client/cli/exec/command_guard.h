@@ -15,6 +15,7 @@
 #include <sys/types.h>
 
 #include <atomic>
+#include <chrono>
 #include <mutex>
 #include <optional>
 #include <vector>
@@ -27,6 +28,7 @@ class GuardPool {
   struct Guard {
     pid_t pid = -1;
     int socket = -1;  // the kernel closes it when the program ends, for any reason
+    std::chrono::steady_clock::time_point forked = {};
   };
 
   // All commands inherit the files that are open now, unless those have FD_CLOEXEC.
@@ -38,7 +40,7 @@ class GuardPool {
   std::optional<Guard> TakeIdle();
   // Makes a new guard, or sets errno.
   std::optional<Guard> Fork() const;
-  // Returns false if enough guards are idle.
+  // Returns false if enough guards are idle, or this one is too old.
   bool Keep(Guard guard);
 
  private:

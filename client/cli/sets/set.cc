@@ -19,7 +19,8 @@
 namespace fila::cli {
 namespace {
 
-constexpr absl::Duration kSetWaitMax = absl::Seconds(30);           // of one call
+constexpr int kWaitsPerTimeout = 10;  // in an outage, a call's wait adds to --timeout
+constexpr absl::Duration kSetWaitMax = absl::Seconds(30);
 constexpr absl::Duration kSetCallsApart = absl::Milliseconds(250);  // a node may answer early without an end
 
 struct SetSettings {
@@ -112,7 +113,7 @@ int RunSetWait(const Common& common, const SetSettings& settings, Console& conso
   client::Client client(OptionsOf(common));
   auto request = ForSet<v1::GetSetRequest>(settings);
   absl::StatusOr<v1::GetSetResponse> got = client.GetSet(request);  // without a wait, which would add to --timeout
-  *request.mutable_wait() = ToProto(std::min(common.timeout, kSetWaitMax));
+  *request.mutable_wait() = ToProto(std::clamp(common.timeout / kWaitsPerTimeout, kSetCallsApart, kSetWaitMax));
   const auto is_over = [](v1::SetState state) {
     return state == v1::SET_STATE_FINISHED || state == v1::SET_STATE_FAILED;
   };

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "client/cli/base/output.h"
+#include "client/cli/exec/command_guard.h"
 #include "client/cli/exec/shell.h"
 #include "common/text/names.h"
 
@@ -256,6 +257,13 @@ TEST_F(OneShell, AFailureSparesWhatAnEarlierSuccessLeftBehind) {
   EXPECT_EQ(problem_, "exited with 1");
   EXPECT_TRUE(Runs(left));
   kill(left, SIGKILL);
+}
+
+TEST_F(OneShell, EndsAlthoughAnIdleGuardIsStopped) { EXPECT_EQ(kill(std::stoi(Says("echo $PPID >&2")), SIGSTOP), 0); }
+
+TEST(GuardPool, KeepsNoOldGuard) {
+  GuardPool pool;
+  EXPECT_FALSE(pool.Keep({.forked = std::chrono::steady_clock::now() - std::chrono::seconds(11)}));
 }
 
 TEST_F(OneShell, ReplacesAGuardThatWasKilledBetweenCommands) {
