@@ -20,7 +20,7 @@ namespace fila::client {
 // Thread-safe. fila/worker_types.h documents the functions, under Attempt.
 class HandlerDesk {
  public:
-  // Both must work until Close.
+  // `send` and `leases` must work until Close.
   HandlerDesk(SendPart send, LeaseKeeper* leases) : send_(std::move(send)), leases_(leases) {}
 
   void Report(const v1::LeasedTask& task, v1::Progress progress);

@@ -14,8 +14,8 @@ constexpr int kCallsMax = 2;           // per queue; more calls would only be sm
 constexpr size_t kLeasesMax = 1000;    // per call (queue.proto)
 constexpr int kFollowUpsMax = 1000;    // per call (queue.proto)
 constexpr size_t kBytesMax = 1 << 20;  // a call ends with the item that reaches this
-// A larger part would gain nothing from sharing a call, and its upload would hold up the others.
-constexpr size_t kSharedPartBytesMax = 128 << 10;
+// A larger part would gain little from sharing a call, and its upload would hold up the others.
+constexpr size_t kSharedPartBytesMax = 8 << 10;
 constexpr size_t kFreeLanesMax = 64;  // kept for reuse
 
 void AnswerAcks(std::vector<AckCallback> callbacks, const absl::StatusOr<v1::SettleResult>& result) {
@@ -46,7 +46,8 @@ void SettlePipeline::Ack(std::string_view queue, v1::LeaseRef lease, AckCallback
 void SettlePipeline::Send(std::string_view queue, Part part) {
   const size_t bytes = part.request.ByteSizeLong();
   const int follow_ups = part.request.complete().follow_ups_size();
-  if (bytes > kSharedPartBytesMax) return SendAlone(core_, std::string(queue), std::move(part));
+  // A handler waits for its checkpoint, which must not take a second round trip.
+  if (bytes > kSharedPartBytesMax || part.request.has_extend()) return SendAlone(core_, std::string(queue), std::move(part));
   Add(queue, {.verdict = std::move(part), .bytes = bytes, .follow_ups = follow_ups});
 }
 

@@ -1,5 +1,5 @@
-// Batches acks, nacks, checkpoints and completions: while calls are in flight, new ones for the same queue wait and
-// share the next call.
+// Batches acks, nacks and completions: while calls are in flight, new ones for the same queue wait and share the next
+// call.
 #ifndef FILA_CLIENT_CPP_WORK_SETTLE_PIPELINE_H_
 #define FILA_CLIENT_CPP_WORK_SETTLE_PIPELINE_H_
 

@@ -122,7 +122,7 @@ TEST_F(SharedVerdicts, ThoseThatWaitShareOneSettleWithOnePartForTheAcks) {
 }
 
 TEST_F(SharedVerdicts, ALoneOneOrALargeOneGoesAsItsPlainCall) {
-  HandleBehindAcks({Next(200'000), Next(200'000), Next()});
+  HandleBehindAcks({Next(10'000), Next(10'000), Next()});
   EXPECT_TRUE(worker_->Wait().ok());
   const auto look = cluster_.Look();
   EXPECT_THAT(node_.settles, IsEmpty());
