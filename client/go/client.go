@@ -53,7 +53,8 @@ type Config struct {
 type Client struct {
 	conn       *conn
 	api        filapb.QueueServiceClient
-	waits      chan struct{} // one element per call that waits for a task or set
+	waits      chan struct{} // one element per open WaitTask
+	setWaits   chan struct{} // one element per GetSet that a node can hold
 	batchBytes atomic.Int64  // the most that the next EnqueueBatch call may have
 	hooks      []Hook
 }
@@ -87,7 +88,8 @@ func connect(config Config, getenv func(string) string) (*Client, error) {
 	}
 	conn := &conn{cluster: cluster, timeout: cmp.Or(config.Timeout, 30*time.Second), logger: cmp.Or(config.Logger, slog.Default())}
 	conn.sharing = &sharing{conn: conn, gather: gatherOfTask, lines: map[string]*line{}}
-	client := &Client{conn: conn, api: filapb.NewQueueServiceClient(conn), waits: make(chan struct{}, waitsMax), hooks: slices.Clone(config.Hooks)}
+	client := &Client{conn: conn, api: filapb.NewQueueServiceClient(conn), hooks: slices.Clone(config.Hooks)}
+	client.waits, client.setWaits = make(chan struct{}, waitsMax), make(chan struct{}, setWaitsMax)
 	client.batchBytes.Store(bytesOfFirstCall)
 	return client, nil
 }

@@ -388,8 +388,11 @@ func asPart[Request, Response any](ctx context.Context, n *node, method string, 
 	return response
 }
 
-// GetSet never waits, and its sets never finish.
+// GetSet never waits, and only the set "finished" ever finishes.
 func (n *node) GetSet(_ context.Context, request *filapb.GetSetRequest) (*filapb.GetSetResponse, error) {
+	if request.Name == "finished" {
+		return &filapb.GetSetResponse{Set: &filapb.TaskSet{Name: request.Name, State: filapb.SetState_SET_STATE_FINISHED}}, nil
+	}
 	return &filapb.GetSetResponse{Set: &filapb.TaskSet{Name: request.Name, State: filapb.SetState_SET_STATE_OPEN}}, nil
 }
 

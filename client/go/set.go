@@ -13,7 +13,11 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
-const setsOfPage = 1000
+const (
+	setsOfPage  = 1000
+	setWaitsMax = 2000 // with waitsMax, fewer than the 7,000 that a node holds. Further ones poll
+	setPollMax  = time.Second
+)
 
 // Set is a set of tasks to open. Tasks join it with Task.Set. When it is closed and its last member has ended, its
 // follow-up task is added exactly once.
@@ -158,15 +162,30 @@ func (c *Client) DeleteSet(ctx context.Context, name string) error {
 }
 
 // WaitSet waits until a set has finished, even if members have failed. If it requires success, the error is
-// ErrSetFailed instead. It has no time limit but that of ctx.
+// ErrSetFailed instead. It has no time limit but that of ctx. If that ends, it returns the last status that it has read,
+// which can be 30 seconds old.
 func (c *Client) WaitSet(ctx context.Context, name string) (SetStatus, error) {
 	var set SetStatus
-	err := c.awaitEnd(ctx, func(wait *durationpb.Duration) (ended bool, err error) {
-		response, err := c.conn.sets().GetSet(ctx, &filapb.GetSetRequest{Name: name, Wait: wait})
+	read := func(wait time.Duration) (ended bool, err error) {
+		response, err := c.conn.sets().GetSet(ctx, &filapb.GetSetRequest{Name: name, Wait: durationpb.New(wait)})
 		if !temporary(err) {
 			set = statusOf(response.GetSet())
 		}
 		return set.State == SetFinished || set.State == SetFailed, err
+	}
+	err := awaitEnd(ctx, setPollMax, func() (bool, error) {
+		select {
+		case c.setWaits <- struct{}{}:
+			defer func() { <-c.setWaits }()
+		default:
+			return read(0)
+		}
+		if set.State == "" { // a call that is cancelled while the node holds it brings no status
+			if ended, err := read(0); ended || err != nil {
+				return ended, err
+			}
+		}
+		return read(waitOfCallMax)
 	})
 	switch {
 	case temporary(err): // only the end of ctx stops the repeats

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -25,10 +27,10 @@ func TestAWaitForASetAsksTheNodeToWaitAndDoesNotSpin(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	began := time.Now()
 	node.on(func(_ string, request any) error {
-		if get, ok := request.(*filapb.GetSetRequest); ok && get.Wait.AsDuration() == 0 {
+		if get, ok := request.(*filapb.GetSetRequest); ok && get.Wait.AsDuration() == 0 && node.count("GetSet") > 1 {
 			t.Error("it polls")
 		}
-		if node.count("GetSet") == 14 {
+		if node.count("GetSet") == 15 {
 			cancel()
 		}
 		return nil
@@ -36,6 +38,70 @@ func TestAWaitForASetAsksTheNodeToWaitAndDoesNotSpin(t *testing.T) {
 	set, err := dial(t, fila.Config{}, node).WaitSet(ctx, "album")
 	if took := time.Since(began); err != context.Canceled || set.State != fila.SetOpen || took < 300*time.Millisecond {
 		t.Errorf("%+v, %v, after %v", set, err, took)
+	}
+}
+
+func TestACancelledWaitForASetReturnsItsStatus(t *testing.T) {
+	node := startNode(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	node.on(func(_ string, request any) error {
+		if get, ok := request.(*filapb.GetSetRequest); ok && get.Wait.AsDuration() > 0 {
+			cancel()
+			<-t.Context().Done()
+		}
+		return nil
+	}, nil)
+	set, err := dial(t, fila.Config{}, node).WaitSet(ctx, "album")
+	if err != context.Canceled || set.State != fila.SetOpen || node.count("GetSet") != 2 {
+		t.Errorf("%+v, %v, after %d calls", set, err, node.count("GetSet"))
+	}
+}
+
+func TestAWaitForAFinishedSetTakesOneCall(t *testing.T) {
+	node := startNode(t)
+	set, err := dial(t, fila.Config{}, node).WaitSet(t.Context(), "finished")
+	if err != nil || set.State != fila.SetFinished || node.count("GetSet") != 1 {
+		t.Errorf("%+v, %v, after %d calls", set, err, node.count("GetSet"))
+	}
+}
+
+func TestWaitsForSetsHoldUpNoOtherWait(t *testing.T) {
+	const count = 4000 // as many as there are places for results
+	node := startNode(t)
+	client := dial(t, fila.Config{}, node)
+	ctx, cancel := context.WithCancel(t.Context())
+	var waits sync.WaitGroup
+	defer waits.Wait()
+	defer cancel()
+	var seen sync.Map
+	held, asked := make(chan bool, count), make(chan bool, 1)
+	node.on(func(method string, request any) error {
+		if get, ok := request.(*filapb.GetSetRequest); ok && get.Name != "finished" {
+			if _, again := seen.LoadOrStore(get.Name, true); again || get.Wait.AsDuration() > 0 {
+				select {
+				case held <- true:
+				default:
+				}
+				<-ctx.Done()
+			}
+		} else if method == "WaitTask" && node.count(method) == 1 {
+			asked <- true
+		}
+		return nil
+	}, nil)
+	for number := range count {
+		waits.Go(func() { _, _ = client.WaitSet(ctx, strconv.Itoa(number)) })
+		if number >= 100 { // or their first reads could time out on a slow machine
+			receive(t, held)
+		}
+	}
+	for range 100 {
+		receive(t, held)
+	}
+	waits.Go(func() { _, _ = client.Wait(ctx, "mail", "0") })
+	receive(t, asked)
+	if set, err := client.WaitSet(ctx, "finished"); err != nil || set.State != fila.SetFinished {
+		t.Errorf("%+v, %v", set, err)
 	}
 }
 

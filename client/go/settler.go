@@ -2,6 +2,7 @@ package fila
 
 import (
 	"context"
+	"time"
 
 	"fila.example/fila/filapb"
 	"google.golang.org/grpc"
@@ -9,38 +10,69 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// A larger verdict gets a call of its own, so that no small one waits for its upload.
-const sharedVerdictBytesMax = 128 << 10
+const (
+	plainAckBytesMax      = 1 << 10
+	smallVerdictBytesMax  = 4 << 10
+	sharedVerdictBytesMax = 128 << 10 // a larger verdict gets a call of its own
+	holdBackMax           = 4 * time.Millisecond
+)
 
 // settler sends a worker's verdicts: acks, nacks, checkpoints and completions. Those that come while a call is on its way
 // share the next one, as the parts of a Settle. A part that is refused goes on in the plain call of its name. So it gets
 // that call's repeats and errors, and holds up no other.
+//
+// Verdicts share calls only within their line, so that no small one waits for the upload of large ones. Plain acks wait
+// for the call ahead. The others wait for at most holdBackMax, so a distant cluster costs them no second round trip.
 type settler struct {
-	ctx         context.Context // ends its calls and goroutines
-	api         filapb.QueueServiceClient
-	queue       string
-	waiting     chan *verdict
-	checkpoints chan *verdict // a handler waits for each, so they can begin a second call
+	ctx   context.Context // ends its calls and goroutines
+	api   filapb.QueueServiceClient
+	queue string
+
+	plainAcks, checkpoints, small, medium chan *verdict // the lines
 }
 
 func newSettler(ctx context.Context, api filapb.QueueServiceClient, queue string) *settler {
-	s := &settler{ctx, api, queue, make(chan *verdict, tasksOfCallMax), make(chan *verdict, tasksOfCallMax)}
-	go s.serve(s.waiting)
-	go s.serve(s.checkpoints)
+	s := &settler{ctx: ctx, api: api, queue: queue}
+	s.plainAcks = s.newLine(s.send)
+	s.checkpoints, s.small, s.medium = s.newLine(s.sendAndMoveOn), s.newLine(s.sendAndMoveOn), s.newLine(s.sendAndMoveOn)
 	return s
 }
 
-// settle tries for about settleTimeout, or until ctx ends. If another call is on its way, it first waits for that one.
+// newLine starts a goroutine that passes the line's verdicts to send, one batch at a time.
+func (s *settler) newLine(send func([]*verdict)) chan *verdict {
+	line := make(chan *verdict, tasksOfCallMax)
+	go func() {
+		for {
+			select {
+			case first := <-line:
+				send(gather(first, line))
+			case <-s.ctx.Done():
+				return
+			}
+		}
+	}()
+	return line
+}
+
+func (s *settler) lineOf(v *verdict) chan<- *verdict {
+	switch {
+	case v.request.GetExtend() != nil:
+		return s.checkpoints
+	case v.request.GetAck() != nil && v.bytes <= plainAckBytesMax:
+		return s.plainAcks
+	case v.bytes <= smallVerdictBytesMax:
+		return s.small
+	}
+	return s.medium
+}
+
+// settle tries for about settleTimeout, or until ctx ends. It can first wait for the call ahead in its line.
 func (s *settler) settle(ctx context.Context, v *verdict) answer {
 	done := make(chan answer, 1)
 	v.done = done
-	line := s.waiting
-	if v.request.GetExtend() != nil {
-		line = s.checkpoints
-	}
 	if v.bytes <= sharedVerdictBytesMax && ctx.Err() == nil && (ctx == s.ctx || !hasOwnSettings(ctx, nil)) {
 		select {
-		case line <- v:
+		case s.lineOf(v) <- v:
 		case <-ctx.Done():
 		case <-s.ctx.Done():
 		}
@@ -59,24 +91,12 @@ func (s *settler) settle(ctx context.Context, v *verdict) answer {
 	return answerIn(result, 0)
 }
 
-// serve makes one call at a time, each as soon as a verdict comes from this line.
-func (s *settler) serve(line <-chan *verdict) {
-	for {
-		select {
-		case first := <-line:
-			s.send(s.gather(first))
-		case <-s.ctx.Done():
-			return
-		}
-	}
-}
-
-// hurryUntil sends verdicts without waiting for the call that is on its way, until ctx ends or done is closed.
+// hurryUntil sends plain acks without waiting for the call that is on its way, until ctx ends or done is closed.
 func (s *settler) hurryUntil(ctx context.Context, done <-chan struct{}) {
 	for {
 		select {
-		case first := <-s.waiting:
-			go s.send(s.gather(first))
+		case first := <-s.plainAcks:
+			go s.send(gather(first, s.plainAcks))
 		case <-done:
 			return
 		case <-ctx.Done():
@@ -85,15 +105,13 @@ func (s *settler) hurryUntil(ctx context.Context, done <-chan struct{}) {
 	}
 }
 
-// gather returns the first verdict and those that wait.
-func (s *settler) gather(first *verdict) []*verdict {
+// gather returns the first verdict and those that wait in its line.
+func gather(first *verdict, line <-chan *verdict) []*verdict {
 	batch := []*verdict{first}
 	yieldWhileChanging(func() int {
 		for len(batch) < tasksOfCallMax {
-			select { // other goroutines take verdicts too
-			case next := <-s.waiting:
-				batch = append(batch, next)
-			case next := <-s.checkpoints:
+			select { // hurryUntil takes verdicts too
+			case next := <-line:
 				batch = append(batch, next)
 			default:
 				return len(batch)
@@ -104,7 +122,20 @@ func (s *settler) gather(first *verdict) []*verdict {
 	return batch
 }
 
-// send returns when the last of its calls has ended. The others are full, so they gain nothing by waiting.
+// sendAndMoveOn returns when send does, or after holdBackMax.
+func (s *settler) sendAndMoveOn(batch []*verdict) {
+	sent := make(chan struct{})
+	go func() {
+		defer close(sent)
+		s.send(batch)
+	}()
+	select {
+	case <-sent:
+	case <-time.After(holdBackMax):
+	}
+}
+
+// send splits a batch into calls, which run at the same time. It waits only for the call with the final part of the batch.
 func (s *settler) send(batch []*verdict) {
 	for count := fitting(batch); count < len(batch); count = fitting(batch) {
 		go s.sendTogether(partsOf(batch[:count]))

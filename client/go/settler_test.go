@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 )
 
 // leased returns a node with so many leased tasks, their leases, and a client.
@@ -174,5 +175,89 @@ func TestACheckpointWaitsForNoAck(t *testing.T) {
 	}})
 	if err := receive(t, saved); err != nil {
 		t.Error(err)
+	}
+}
+
+// verdictKinds end a task, or save a checkpoint, in the ways that have different lines.
+var verdictKinds = map[string]fila.Handler{
+	"checkpoint": func(ctx context.Context, task *fila.Delivery) ([]byte, error) {
+		return nil, task.SaveCheckpoint(ctx, []byte("1"))
+	},
+	"failure": func(context.Context, *fila.Delivery) ([]byte, error) { return nil, fila.Reject(errors.New("no")) },
+	"result":  func(context.Context, *fila.Delivery) ([]byte, error) { return make([]byte, 50_000), nil },
+	"next task": func(_ context.Context, task *fila.Delivery) ([]byte, error) {
+		task.Then("next", fila.Task{})
+		return nil, nil
+	},
+	"medium next task": func(_ context.Context, task *fila.Delivery) ([]byte, error) {
+		task.Then("next", fila.Task{Payload: make([]byte, 50_000)})
+		return nil, nil
+	},
+}
+
+func isVerdict(method string) bool {
+	return slices.Contains([]string{"Ack", "Nack", "ExtendLease", "CompleteAndEnqueue", "Settle"}, method)
+}
+
+func TestOnlyPlainAcksWaitForAnAnswer(t *testing.T) {
+	for name, handler := range verdictKinds {
+		t.Run(name, func(t *testing.T) {
+			n := startNode(t)
+			client := dial(t, fila.Config{}, n)
+			enqueue(t, client, 4)
+			turn, arrived := make(chan bool, 4), make(chan bool, 100)
+			var answered atomic.Int32
+			ctx, answer := context.WithCancel(t.Context())
+			defer answer()
+			n.on(func(method string, _ any) error {
+				if isVerdict(method) {
+					arrived <- true
+					select {
+					case <-ctx.Done():
+					case <-time.After(9 * time.Second): // before the call times out
+						answered.Add(1)
+					}
+				}
+				return nil
+			}, nil)
+			start(t, fila.Worker{Client: client, Queue: "mail", Concurrency: 4, Handler: func(own context.Context, task *fila.Delivery) ([]byte, error) {
+				select {
+				case <-turn:
+				case <-ctx.Done():
+				}
+				return handler(own, task)
+			}})
+			for range 4 {
+				turn <- true
+				if receive(t, arrived); answered.Load() > 0 {
+					t.Fatal("it has waited for the call ahead")
+				}
+			}
+		})
+	}
+}
+
+func TestPlainAcksAndCheckpointsShareNoCallWithLargeVerdicts(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // so that they all wait at the same time
+	n := startNode(t)
+	client := dial(t, fila.Config{}, n)
+	enqueue(t, client, 60)
+	n.on(func(_ string, request any) error {
+		if settle, ok := request.(*filapb.SettleRequest); ok && proto.Size(settle) > 50_000 {
+			for _, part := range settle.Parts {
+				if proto.Size(part) < 50_000 || len(part.GetAck().GetLeases())*50_000 > proto.Size(part) {
+					t.Errorf("a small verdict is in a call of %d bytes", proto.Size(settle))
+				}
+			}
+		}
+		return nil
+	}, nil)
+	start(t, fila.Worker{Client: client, Queue: "mail", Concurrency: 60, Handler: func(ctx context.Context, task *fila.Delivery) ([]byte, error) {
+		number, _ := strconv.Atoi(task.ID)
+		return verdictKinds[[]string{"medium next task", "checkpoint", "result"}[number%3]](ctx, task)
+	}})
+	n.until(t, "all are done", func() bool { return n.done() == 60 })
+	if n.count("Settle") == 0 {
+		t.Error("no call was shared")
 	}
 }

@@ -32,7 +32,7 @@ var (
 	queueField = (*filapb.NewTask)(nil).ProtoReflect().Descriptor().Fields().ByName("queue").Number()
 )
 
-// sharing lets concurrent enqueues share a request, also for different queues. Python's _sharing.py has the same rules.
+// sharing lets concurrent enqueues share a request, also for different queues.
 //
 // While two tasks or more are on their way, further ones gather in a batch. It leaves when the others are answered, when it
 // is full, or after a few milliseconds. So one or two callers never wait, and a distant cluster costs no second round trip.

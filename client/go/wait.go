@@ -54,8 +54,8 @@ func incomplete(taskID, problem string) error {
 // also finds the task in its queue's history.
 func (c *Client) Wait(ctx context.Context, queue, taskID string) ([]byte, error) {
 	var response *filapb.WaitTaskResponse
-	err := c.awaitEnd(ctx, func(wait *durationpb.Duration) (ended bool, err error) {
-		response, err = c.api.WaitTask(ctx, &filapb.WaitTaskRequest{Queue: queue, TaskId: taskID, Wait: wait})
+	err := awaitEnd(ctx, pauseMax, func() (ended bool, err error) {
+		response, err = c.askInTurn(ctx, &filapb.WaitTaskRequest{Queue: queue, TaskId: taskID})
 		return response.GetEnd() != filapb.TaskEnd_TASK_END_UNSPECIFIED, err
 	})
 	switch {
@@ -73,14 +73,11 @@ func (c *Client) Wait(ctx context.Context, queue, taskID string) ([]byte, error)
 	return nil, fmt.Errorf("fila: task %s: %w", taskID, ErrCancelled)
 }
 
-// question makes one call that asks whether a task or set has ended, and lets the node wait for that.
-type question func(wait *durationpb.Duration) (ended bool, err error)
-
-// awaitEnd asks until there is an end or an error that does not pass, or until ctx ends.
-func (c *Client) awaitEnd(ctx context.Context, ask question) error {
-	for pause := waitPauseMin; ; pause = min(pause*3/2, pauseMax) {
+// awaitEnd asks whether a task or set has ended until it has, there is an error that does not pass, or ctx ends.
+func awaitEnd(ctx context.Context, longestPause time.Duration, ask func() (ended bool, err error)) error {
+	for pause := waitPauseMin; ; pause = min(pause*3/2, longestPause) {
 		began := time.Now()
-		ended, err := c.askInTurn(ctx, ask)
+		ended, err := ask()
 		if failure, ok := errors.AsType[*Error](err); ok && failure.retry {
 			if sleep(ctx, retryAfterMax) == nil {
 				continue
@@ -98,17 +95,19 @@ func (c *Client) awaitEnd(ctx context.Context, ask question) error {
 	}
 }
 
-func (c *Client) askInTurn(ctx context.Context, ask question) (ended bool, err error) {
+// askInTurn sets the wait of the request.
+func (c *Client) askInTurn(ctx context.Context, request *filapb.WaitTaskRequest) (*filapb.WaitTaskResponse, error) {
 	select {
 	case c.waits <- struct{}{}:
 		defer func() { <-c.waits }()
 	case <-ctx.Done():
 		failure := errorOf(status.FromContextError(ctx.Err()).Err())
 		failure.OutcomeUnknown, failure.gaveUp = false, ctx.Err()
-		return false, failure
+		return nil, failure
 	}
+	request.Wait = durationpb.New(waitOfCallMax)
 	if len(c.waits) > waitsMax*3/4 {
-		return ask(durationpb.New(waitOfCrowdedCall))
+		request.Wait = durationpb.New(waitOfCrowdedCall)
 	}
-	return ask(durationpb.New(waitOfCallMax))
+	return c.api.WaitTask(ctx, request)
 }
