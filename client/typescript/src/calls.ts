@@ -48,7 +48,7 @@ export class Calls {
   /** When a node last answered a poll. */
   polledAt = -Infinity;
   /** The calls of waitFor that a node may hold. */
-  waits = 0;
+  readonly waits = {task: 0, set: 0};
   private warnedAt = -Infinity;
   private readonly warnedOf = new Set<string>();
   // Apart, so that polling holds up no other call. Long waits would hold their turns, so they take none; their callers limit them.

@@ -117,6 +117,7 @@ export class Queue<Data = unknown, Result = unknown> {
   async wait(task: Label | Receipt, options?: WaitOptions): Promise<Result> {
     const id = this.idOf(task), {calls} = this.client;
     const answer = await waitFor<Ending & {end: string}>(calls, options, {
+      kind: "task",
       about: `task ${id}`,
       ask: (wait, given) => calls.call("POST", `${this.path}/tasks:wait?payloads=text`, {task_id: id, wait}, given),
       hasEnded: ({end}) => ["done", "dead", "cancelled"].includes(wordIn(end)),

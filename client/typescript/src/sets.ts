@@ -102,6 +102,7 @@ export class Sets {
   async wait(set: AnySet, options?: WaitOptions): Promise<TaskSet> {
     const path = pathOf(set), about = `set ${typeof set === "string" ? set : set.name}`;
     const found = await waitFor<TaskSet>(this.calls, options, {
+      kind: "set",
       about,
       ask: (wait, given) => this.ask("GET", `${path}?wait=${wait}`, undefined, given),
       hasEnded: ({state}) => state === "finished" || state === "failed",

@@ -46,7 +46,8 @@ export class Settler {
               private readonly stopping: AbortSignal) {
     stopping.addEventListener("abort", () => this.changed());
     setMaxListeners(2 * CALLS_MOST, this.givenUp.signal);
-    this.verdicts = new Verdicts(calls, queue, this.givenUp.signal);
+    setMaxListeners(0, stopping);  // one for each task that waits for its turn at a full queue
+    this.verdicts = new Verdicts(calls, queue, {givenUp: this.givenUp.signal, stopping});
   }
 
   add(outcomes: Outcome[]): void {

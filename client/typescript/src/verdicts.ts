@@ -1,19 +1,25 @@
 // Sends the verdicts on a queue's tasks: acks, nacks, checkpoints and completions. Those that come while calls are under
 // way share the next one, as the parts of a Settle. Each caller gets the answer or the error of a call of its own.
+//
+// Small and large verdicts have a line each, so that no small one waits for the upload of large ones. Plain acks wait for
+// the calls ahead. The others wait for a few milliseconds at most, so a distant cluster costs them no second round trip.
 
 import {Calls, final, pauseAfter, pauses} from "./calls.js";
 import {charactersOf} from "./encoding.js";
 import {errorOf, FilaError, Status} from "./errors.js";
 import type {FollowUp} from "./keeper_messages.js";
-import {clock, now, sleep} from "./timers.js";
+import {after, cancel, clock, now, sleep} from "./timers.js";
 import {Turns} from "./turns.js";
 
 export const CALL_LEASES = 1000;
-export const CALLS_MOST = 18;  // each takes a connection
+const LINE_CALLS = 14;  // each takes a connection, and one of the 32 turns for changes
+export const CALLS_MOST = 2 * LINE_CALLS;
 const CALL_FOLLOW_UPS = 1000;
 const CALL_CHARACTERS = 512 << 10;
 const CALL_TIMEOUT = 5000;
-const CALLS_WITH_ROOM = 2;  // at the same time; more would only be smaller. A full call gains nothing by waiting
+const CALLS_WITH_ROOM = 2;  // so many hold their line back; more would only be smaller. A full call gains nothing by waiting
+const HOLD_BACK_MOST = 4;
+const SMALL_CHARACTERS = 1 << 10;  // per lease
 const ASKING_FOR_ROOM = 16;  // in one full queue or group; each refusal costs the nodes a write
 
 /** A request of the call with that name. `options` are its fields beside the leases. */
@@ -34,6 +40,8 @@ interface Waiting {
   verdict: Verdict;
   key: unknown;  // verdicts with the same one differ only in their leases
   characters: number;
+  line: Line;
+  isPlainAck: boolean;
   goesAlone: boolean;
   /** An error here is a refusal for now. */
   resolve(answer: Result[] | FilaError): void;
@@ -43,14 +51,32 @@ interface Waiting {
 /** Verdicts with the same key. */
 type Part = Waiting[];
 
+/** Verdicts that can share calls, and how many of their calls are under way. */
+class Line {
+  waiting: Waiting[] = [];
+  calls = 0;
+  withRoom = 0;  // of those
+  recent = 0;  // of those with room, begun within HOLD_BACK_MOST
+
+  get isHeldBack(): boolean {
+    return this.recent >= CALLS_WITH_ROOM || (this.withRoom >= CALLS_WITH_ROOM && this.waiting.every((each) => each.isPlainAck));
+  }
+}
+
+interface Signals {
+  /** Ends all calls. */
+  givenUp?: AbortSignal;
+  /** Ends the waits for room in a queue, after one more try. */
+  stopping?: AbortSignal;
+}
+
 export class Verdicts {
-  private waiting: Waiting[] = [];
-  private readonly calling = {full: 0, withRoom: 0};
+  private readonly small = new Line();
+  private readonly large = new Line();
   private readonly crowds = new Map<string, {turns: Turns; size: number}>();  // by the queue or group that has no room
   private isScheduled = false;
 
-  /** `signal` ends all calls. */
-  constructor(private readonly calls: Calls, private readonly queue: string, private readonly signal?: AbortSignal) {}
+  constructor(private readonly calls: Calls, private readonly queue: string, private readonly signals: Signals = {}) {}
 
   /** Returns one result per lease. It leaves in the next turn of the event loop, and is repeated for a few seconds. */
   async send(verdict: Verdict): Promise<Result[]> {
@@ -62,19 +88,36 @@ export class Verdicts {
 
   /** Sends what waits now, as far as the calls under way allow. */
   flush(): void {
-    while (this.waiting.length && this.calling.full + this.calling.withRoom < CALLS_MOST) {
-      const {count, isFull} = nextCall(this.waiting), kind = isFull ? "full" : "withRoom";
-      if (!isFull && this.calling.withRoom === CALLS_WITH_ROOM) return;
-      this.calling[kind]++;
-      void this.call(partsOf(this.waiting.splice(0, count))).then(() => {
-        this.calling[kind]--;
-        this.schedule();
-      });
+    for (const line of [this.small, this.large]) {
+      while (line.waiting.length && line.calls < LINE_CALLS) {
+        const {count, isFull} = nextCall(line.waiting);
+        if (!isFull && line.isHeldBack) break;
+        void this.callFrom(line, partsOf(line.waiting.splice(0, count)), isFull ? 0 : 1);
+      }
     }
   }
 
+  /** Counts the call while it is under way. `withRoom` is 1 or 0. */
+  private async callFrom(line: Line, parts: Part[], withRoom: number): Promise<void> {
+    let recent = withRoom;
+    const age = () => {
+      line.recent -= recent;
+      recent = 0;
+      this.schedule();
+    };
+    const timer = after(HOLD_BACK_MOST, age);
+    line.calls++;
+    line.withRoom += withRoom;
+    line.recent += recent;
+    await this.call(parts);
+    line.calls--;
+    line.withRoom -= withRoom;
+    cancel(timer);
+    age();
+  }
+
   private schedule(): void {
-    if (this.isScheduled || !this.waiting.length) return;
+    if (this.isScheduled || !(this.small.waiting.length || this.large.waiting.length)) return;
     this.isScheduled = true;
     clock.soon(() => {
       this.isScheduled = false;
@@ -84,8 +127,10 @@ export class Verdicts {
 
   private tryOnce(verdict: Verdict): Promise<Result[] | FilaError> {
     const {verb, leases, options} = verdict, key = verb === "complete" ? verdict : verb + JSON.stringify(options);
+    const characters = charactersOf(leases) + charactersOf(options), isSmall = characters <= SMALL_CHARACTERS * leases.length;
+    const line = isSmall ? this.small : this.large;
     return new Promise((resolve, reject) => {
-      this.waiting.push({verdict, key, characters: charactersOf(leases) + charactersOf(options), goesAlone: false, resolve, reject});
+      line.waiting.push({verdict, key, characters, line, isPlainAck: isSmall && verb === "ack", goesAlone: false, resolve, reject});
       this.schedule();
     });
   }
@@ -97,7 +142,8 @@ export class Verdicts {
       const answer = await this.tryOnce(verdict);
       if (Array.isArray(answer)) return answer;
       [refusal, refusedAt] = [answer, now()];
-      if (refusedAt > began + CALL_TIMEOUT) throw final(refusal, refusal.maybeDone, refusedAt - began);
+      const isOver = this.signals.stopping?.aborted && lacksRoom(verdict, refusal) && refusal.reason !== "OVERLOADED";
+      if (isOver || refusedAt > began + CALL_TIMEOUT) throw final(refusal, refusal.maybeDone, refusedAt - began);
     }
   }
 
@@ -105,11 +151,11 @@ export class Verdicts {
     const crowd = this.crowds.get(place) ?? {turns: new Turns(ASKING_FOR_ROOM), size: 0};
     this.crowds.set(place, crowd);
     crowd.size++;
-    await crowd.turns.begin(Infinity);
+    const hasTurn = await crowd.turns.begin(Infinity, this.signals.stopping).then(() => true, () => false);  // at a stop, all go at once
     try {
       return await run();
     } finally {
-      crowd.turns.end();
+      if (hasTurn) crowd.turns.end();
       if (--crowd.size === 0) this.crowds.delete(place);
     }
   }
@@ -121,7 +167,7 @@ export class Verdicts {
     let maybeDone = false, roomRefusal: FilaError | undefined;
     try {
       const reply = await this.calls.call<Reply & {results: PartReply[]}>("POST", `queues/${this.queue}/tasks:${isPlain ? verdict.verb : "settle"}`, request, {
-        timeout: CALL_TIMEOUT, signal: this.signal, onDoubt: () => maybeDone = true,
+        timeout: CALL_TIMEOUT, signal: this.signals.givenUp, onDoubt: () => maybeDone = true,
         endsWith: (error) => isPlain && lacksRoom(verdict, error) && Boolean(roomRefusal = error),  // its wait must hold up no other verdict
       });
       parts.forEach((part, at) => this.answer(part, isPlain ? {[verdict.verb]: reply} : reply.results[at], maybeDone));
@@ -149,7 +195,7 @@ export class Verdicts {
 
   private separate(refused: Waiting[]): void {
     for (const each of refused) each.goesAlone = true;
-    this.waiting = refused.concat(this.waiting);
+    refused[0].line.waiting.unshift(...refused);
   }
 }
 

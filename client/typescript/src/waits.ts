@@ -10,8 +10,8 @@ import {checked, SIGNAL, TIME} from "./options.js";
 import {deadline, jitter, now, sleep} from "./timers.js";
 
 const WAIT_MOST = 10_000;  // for one call
-const WAITS_MOST = 64;  // each takes one of a node's HTTP connections, so further ones poll
-const POLL_FIRST = 20, POLL_MOST = 4000;
+const WAITS_MOST = 64;  // of each kind; each takes one of a node's HTTP connections, so further ones poll
+const POLL_FIRST = 20, POLL_MOST = {task: 4000, set: 1000};
 const LAST_ANSWER = 200;  // the node ends the wait at the timeout, and its answer has to come back
 const FIRST_ANSWER = 1000;  // even a timeout of 0 connects and asks once
 const CROWD = 2;  // more for each other wait with a timeout, whose calls can be ahead
@@ -26,6 +26,7 @@ export interface WaitOptions {
 }
 
 export interface Question<Answer> {
+  kind: "task" | "set";
   /** Such as "task 17". */
   about: string;
   /** Makes one call, which lets the node wait for this duration. */
@@ -57,14 +58,14 @@ export async function waitFor<Answer>(calls: Calls, options: WaitOptions | undef
   }
 }
 
-async function askUntil<Answer>(calls: Calls, {ask, hasEnded}: Question<Answer>, until: number, signal?: AbortSignal): Promise<Answer> {
+async function askUntil<Answer>(calls: Calls, {kind, ask, hasEnded}: Question<Answer>, until: number, signal?: AbortSignal): Promise<Answer> {
   for (let pause = POLL_FIRST; ;) {
-    const began = now(), places = Number(calls.waits < WAITS_MOST), wait = places * Math.max(0, Math.min(until - began, WAIT_MOST));
-    calls.waits += places;
-    const answer = await ask(durationOf("timeout", wait), {signal, isPoll: !wait}).finally(() => calls.waits -= places);
+    const began = now(), places = Number(calls.waits[kind] < WAITS_MOST), wait = places * Math.max(0, Math.min(until - began, WAIT_MOST));
+    calls.waits[kind] += places;
+    const answer = await ask(durationOf("timeout", wait), {signal, isPoll: !wait}).finally(() => calls.waits[kind] -= places);
     if (hasEnded(answer) || now() >= until) return answer;
     const wasHeld = wait > 0 && now() >= began + wait;  // a node can also answer early, as when it stops
     if (!wasHeld) await sleep(Math.min(jitter(pause), until - now()), signal);
-    pause = wasHeld ? POLL_FIRST : Math.min(2 * pause, POLL_MOST);
+    pause = wasHeld ? POLL_FIRST : Math.min(2 * pause, POLL_MOST[kind]);
   }
 }

@@ -2,13 +2,14 @@
 /* eslint-env node, es2017 */
 
 import assert from "node:assert/strict";
+import {setMaxListeners} from "node:events";
 
 import {Client, NotDone} from "fila";
 import {Client as FetchClient} from "fila/fetch";
 
 import {proxy} from "./applications.mjs";
 import {decode, encode} from "./node_modules/fila/dist/node/encoding.js";
-import {clock} from "./node_modules/fila/dist/node/timers.js";
+import {clock, sleep} from "./node_modules/fila/dist/node/timers.js";
 import {Verdicts} from "./node_modules/fila/dist/node/verdicts.js";
 
 const warnings = [], logger = {warn: (line) => warnings.push(line), error: () => undefined};
@@ -98,6 +99,59 @@ export async function thePartsOfARefusedSettleGoAlone() {
   assert.deepEqual(verbs().sort(), ["ack", "complete", "complete", "settle"]);
 }
 
+/** Verdicts whose calls get no answers. `sent` resolves with the body of the next one. */
+function unanswered() {
+  let onSent;
+  const own = {call: (method, path, request) => new Promise(() => onSent(JSON.stringify(request)))};
+  return {verdicts: new Verdicts(own, name), sent: () => new Promise((resolve) => onSent = resolve)};
+}
+
+export async function onlyPlainAcksWaitForAnAnswer() {
+  const lease = {task_id: "a"}, large = "x".repeat(50_000);
+  for (const verdict of [{verb: "extend", leases: [lease]}, {verb: "nack", leases: [lease]}, complete(lease),
+    complete(lease, {payload_text: large}), ack({...lease, result_text: large})]) {
+    const {verdicts, sent} = unanswered();
+    for (let count = 0; count < 8; count++) {
+      void verdicts.send(verdict);
+      await sent();
+    }
+  }
+  const {verdicts, sent} = unanswered();
+  for (const at of numbers(4)) {
+    void verdicts.send(ack({task_id: `ack-${at}`}));
+    await (at < 2 ? sent() : sleep(10));  // after the timers of the calls ahead
+  }
+  void verdicts.send(complete(lease));
+  assert.deepEqual((await sent()).match(/ack-\d/g), ["ack-2", "ack-3"]);
+}
+
+export async function aPlainAckWaitsForNoLargeVerdict() {
+  for (const length of [2000, 50_000, 900_000]) {
+    const bodies = [], task = {payload_text: "x".repeat(length)};
+    const verdicts = new Verdicts({call: (method, path, request) => new Promise(() => bodies.push(request))}, name);
+    for (const at of numbers(300)) void verdicts.send(complete({task_id: `${at}`}, task));
+    void verdicts.send(ack({task_id: "plain"}));
+    verdicts.flush();
+    assert.deepEqual(bodies.filter((body) => body.leases), [{leases: [{task_id: "plain"}]}]);
+  }
+}
+
+export async function aStopLeavesEachRefusedVerdictOneMoreTry() {
+  await next.configure({maxTasks: 1});
+  await next.enqueue(0);
+  const held = await leases(40), stop = new AbortController();
+  let sent = 0;
+  const {own} = watched(({body}) => {
+    sent += body.split("follow_ups").length - 1;
+    if (sent > 40) stop.abort();
+    assert.ok(sent <= 80, "it goes on");
+  });
+  setMaxListeners(0, stop.signal);
+  const verdicts = new Verdicts(own.calls, name, {stopping: stop.signal});
+  await Promise.all(held.map((lease) => assert.rejects(verdicts.send(complete(lease)), {reason: "QUEUE_FULL", maybeDone: false})));
+  assert.equal(sent, 80);
+}
+
 export async function aWorkerNeedsFewCallsHoweverItsTasksEnd() {
   let calls = 0, handled = 0;
   const port = await proxy((url) => void (calls += /:(ack|nack|extend|complete|settle)/.test(url)));
@@ -180,6 +234,31 @@ export async function aNodeHoldsTheWaitForASet() {
   assert.equal((await own.sets.wait(name)).state, "finished");
   const [first, second, ...more] = requests.map(({path}) => parseFloat(path.split("?wait=")[1]));
   assert.ok(first === 10 && second < first && !more.length, JSON.stringify(requests));
+}
+
+export async function waitsForSetsHavePlacesOfTheirOwn() {
+  const ended = new AbortController(), {signal} = ended, set = clock.set;
+  let polls = 0, longestPause = 0, onPolls;
+  const {own, requests} = watched(({path, body}) => {
+    if (body) return new Response(JSON.stringify({end: "TASK_END_DONE"}));
+    if (parseFloat(path.split("?wait=")[1]) > 0) return new Promise(() => undefined);
+    if (++polls === 12) onPolls();
+    return new Response(JSON.stringify({set: {state: "SET_STATE_OPEN"}}));
+  });
+  await own.call("GET", "cluster");
+  setMaxListeners(0, signal);
+  clock.set = (action, milliseconds) => {
+    if (!/sleep.*\n.*askUntil/.test(new Error().stack)) return set(action, milliseconds);  // only the pauses between polls
+    longestPause = Math.max(longestPause, milliseconds);
+    return set(action, 0);
+  };
+  for (const at of numbers(65)) own.sets.wait(`${name}-${at}`, {signal}).catch(() => undefined);
+  await new Promise((resolve) => onPolls = resolve);
+  await own.queue(name).wait("a");
+  ended.abort();
+  own.calls.cluster.close();
+  assert.equal(parseFloat(JSON.parse(requests.find(({body}) => body).body).wait), 10);
+  assert.ok(longestPause >= 500 && longestPause <= 1000, `${longestPause} ms`);
 }
 
 export async function anEarlyAnswerMakesNoWaitSpin() {

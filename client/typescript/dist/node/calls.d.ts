@@ -38,7 +38,10 @@ export declare class Calls {
     /** When a node last answered a poll. */
     polledAt: number;
     /** The calls of waitFor that a node may hold. */
-    waits: number;
+    readonly waits: {
+        task: number;
+        set: number;
+    };
     private warnedAt;
     private readonly warnedOf;
     private readonly turns;

@@ -26,7 +26,7 @@ class Calls {
         /** When a node last answered a poll. */
         this.polledAt = -Infinity;
         /** The calls of waitFor that a node may hold. */
-        this.waits = 0;
+        this.waits = { task: 0, set: 0 };
         this.warnedAt = -Infinity;
         this.warnedOf = new Set();
         // Apart, so that polling holds up no other call. Long waits would hold their turns, so they take none; their callers limit them.

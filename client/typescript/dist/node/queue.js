@@ -41,6 +41,7 @@ class Queue {
     async wait(task, options) {
         const id = this.idOf(task), { calls } = this.client;
         const answer = await (0, waits_js_1.waitFor)(calls, options, {
+            kind: "task",
             about: `task ${id}`,
             ask: (wait, given) => calls.call("POST", `${this.path}/tasks:wait?payloads=text`, { task_id: id, wait }, given),
             hasEnded: ({ end }) => ["done", "dead", "cancelled"].includes((0, encoding_js_1.wordIn)(end)),

@@ -46,6 +46,7 @@ class Sets {
     async wait(set, options) {
         const path = pathOf(set), about = `set ${typeof set === "string" ? set : set.name}`;
         const found = await (0, waits_js_1.waitFor)(this.calls, options, {
+            kind: "set",
             about,
             ask: (wait, given) => this.ask("GET", `${path}?wait=${wait}`, undefined, given),
             hasEnded: ({ state }) => state === "finished" || state === "failed",

@@ -29,7 +29,8 @@ class Settler {
         this.givenUp = new AbortController();
         stopping.addEventListener("abort", () => this.changed());
         (0, node_events_1.setMaxListeners)(2 * verdicts_js_1.CALLS_MOST, this.givenUp.signal);
-        this.verdicts = new verdicts_js_1.Verdicts(calls, queue, this.givenUp.signal);
+        (0, node_events_1.setMaxListeners)(0, stopping); // one for each task that waits for its turn at a full queue
+        this.verdicts = new verdicts_js_1.Verdicts(calls, queue, { givenUp: this.givenUp.signal, stopping });
     }
     add(outcomes) {
         const unbegun = [];

@@ -1,6 +1,9 @@
 "use strict";
 // Sends the verdicts on a queue's tasks: acks, nacks, checkpoints and completions. Those that come while calls are under
 // way share the next one, as the parts of a Settle. Each caller gets the answer or the error of a call of its own.
+//
+// Small and large verdicts have a line each, so that no small one waits for the upload of large ones. Plain acks wait for
+// the calls ahead. The others wait for a few milliseconds at most, so a distant cluster costs them no second round trip.
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.Verdicts = exports.CALLS_MOST = exports.CALL_LEASES = void 0;
 const calls_js_1 = require("./calls.js");
@@ -9,20 +12,34 @@ const errors_js_1 = require("./errors.js");
 const timers_js_1 = require("./timers.js");
 const turns_js_1 = require("./turns.js");
 exports.CALL_LEASES = 1000;
-exports.CALLS_MOST = 18; // each takes a connection
+const LINE_CALLS = 14; // each takes a connection, and one of the 32 turns for changes
+exports.CALLS_MOST = 2 * LINE_CALLS;
 const CALL_FOLLOW_UPS = 1000;
 const CALL_CHARACTERS = 512 << 10;
 const CALL_TIMEOUT = 5000;
-const CALLS_WITH_ROOM = 2; // at the same time; more would only be smaller. A full call gains nothing by waiting
+const CALLS_WITH_ROOM = 2; // so many hold their line back; more would only be smaller. A full call gains nothing by waiting
+const HOLD_BACK_MOST = 4;
+const SMALL_CHARACTERS = 1 << 10; // per lease
 const ASKING_FOR_ROOM = 16; // in one full queue or group; each refusal costs the nodes a write
+/** Verdicts that can share calls, and how many of their calls are under way. */
+class Line {
+    constructor() {
+        this.waiting = [];
+        this.calls = 0;
+        this.withRoom = 0; // of those
+        this.recent = 0; // of those with room, begun within HOLD_BACK_MOST
+    }
+    get isHeldBack() {
+        return this.recent >= CALLS_WITH_ROOM || (this.withRoom >= CALLS_WITH_ROOM && this.waiting.every((each) => each.isPlainAck));
+    }
+}
 class Verdicts {
-    /** `signal` ends all calls. */
-    constructor(calls, queue, signal) {
+    constructor(calls, queue, signals = {}) {
         this.calls = calls;
         this.queue = queue;
-        this.signal = signal;
-        this.waiting = [];
-        this.calling = { full: 0, withRoom: 0 };
+        this.signals = signals;
+        this.small = new Line();
+        this.large = new Line();
         this.crowds = new Map(); // by the queue or group that has no room
         this.isScheduled = false;
     }
@@ -36,19 +53,35 @@ class Verdicts {
     }
     /** Sends what waits now, as far as the calls under way allow. */
     flush() {
-        while (this.waiting.length && this.calling.full + this.calling.withRoom < exports.CALLS_MOST) {
-            const { count, isFull } = nextCall(this.waiting), kind = isFull ? "full" : "withRoom";
-            if (!isFull && this.calling.withRoom === CALLS_WITH_ROOM)
-                return;
-            this.calling[kind]++;
-            void this.call(partsOf(this.waiting.splice(0, count))).then(() => {
-                this.calling[kind]--;
-                this.schedule();
-            });
+        for (const line of [this.small, this.large]) {
+            while (line.waiting.length && line.calls < LINE_CALLS) {
+                const { count, isFull } = nextCall(line.waiting);
+                if (!isFull && line.isHeldBack)
+                    break;
+                void this.callFrom(line, partsOf(line.waiting.splice(0, count)), isFull ? 0 : 1);
+            }
         }
     }
+    /** Counts the call while it is under way. `withRoom` is 1 or 0. */
+    async callFrom(line, parts, withRoom) {
+        let recent = withRoom;
+        const age = () => {
+            line.recent -= recent;
+            recent = 0;
+            this.schedule();
+        };
+        const timer = (0, timers_js_1.after)(HOLD_BACK_MOST, age);
+        line.calls++;
+        line.withRoom += withRoom;
+        line.recent += recent;
+        await this.call(parts);
+        line.calls--;
+        line.withRoom -= withRoom;
+        (0, timers_js_1.cancel)(timer);
+        age();
+    }
     schedule() {
-        if (this.isScheduled || !this.waiting.length)
+        if (this.isScheduled || !(this.small.waiting.length || this.large.waiting.length))
             return;
         this.isScheduled = true;
         timers_js_1.clock.soon(() => {
@@ -58,8 +91,10 @@ class Verdicts {
     }
     tryOnce(verdict) {
         const { verb, leases, options } = verdict, key = verb === "complete" ? verdict : verb + JSON.stringify(options);
+        const characters = (0, encoding_js_1.charactersOf)(leases) + (0, encoding_js_1.charactersOf)(options), isSmall = characters <= SMALL_CHARACTERS * leases.length;
+        const line = isSmall ? this.small : this.large;
         return new Promise((resolve, reject) => {
-            this.waiting.push({ verdict, key, characters: (0, encoding_js_1.charactersOf)(leases) + (0, encoding_js_1.charactersOf)(options), goesAlone: false, resolve, reject });
+            line.waiting.push({ verdict, key, characters, line, isPlainAck: isSmall && verb === "ack", goesAlone: false, resolve, reject });
             this.schedule();
         });
     }
@@ -71,7 +106,8 @@ class Verdicts {
             if (Array.isArray(answer))
                 return answer;
             [refusal, refusedAt] = [answer, (0, timers_js_1.now)()];
-            if (refusedAt > began + CALL_TIMEOUT)
+            const isOver = this.signals.stopping?.aborted && lacksRoom(verdict, refusal) && refusal.reason !== "OVERLOADED";
+            if (isOver || refusedAt > began + CALL_TIMEOUT)
                 throw (0, calls_js_1.final)(refusal, refusal.maybeDone, refusedAt - began);
         }
     }
@@ -79,12 +115,13 @@ class Verdicts {
         const crowd = this.crowds.get(place) ?? { turns: new turns_js_1.Turns(ASKING_FOR_ROOM), size: 0 };
         this.crowds.set(place, crowd);
         crowd.size++;
-        await crowd.turns.begin(Infinity);
+        const hasTurn = await crowd.turns.begin(Infinity, this.signals.stopping).then(() => true, () => false); // at a stop, all go at once
         try {
             return await run();
         }
         finally {
-            crowd.turns.end();
+            if (hasTurn)
+                crowd.turns.end();
             if (--crowd.size === 0)
                 this.crowds.delete(place);
         }
@@ -96,7 +133,7 @@ class Verdicts {
         let maybeDone = false, roomRefusal;
         try {
             const reply = await this.calls.call("POST", `queues/${this.queue}/tasks:${isPlain ? verdict.verb : "settle"}`, request, {
-                timeout: CALL_TIMEOUT, signal: this.signal, onDoubt: () => maybeDone = true,
+                timeout: CALL_TIMEOUT, signal: this.signals.givenUp, onDoubt: () => maybeDone = true,
                 endsWith: (error) => isPlain && lacksRoom(verdict, error) && Boolean(roomRefusal = error), // its wait must hold up no other verdict
             });
             parts.forEach((part, at) => this.answer(part, isPlain ? { [verdict.verb]: reply } : reply.results[at], maybeDone));
@@ -133,7 +170,7 @@ class Verdicts {
     separate(refused) {
         for (const each of refused)
             each.goesAlone = true;
-        this.waiting = refused.concat(this.waiting);
+        refused[0].line.waiting.unshift(...refused);
     }
 }
 exports.Verdicts = Verdicts;

@@ -6,6 +6,7 @@ export interface WaitOptions {
     signal?: AbortSignal;
 }
 export interface Question<Answer> {
+    kind: "task" | "set";
     /** Such as "task 17". */
     about: string;
     /** Makes one call, which lets the node wait for this duration. */

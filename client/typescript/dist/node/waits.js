@@ -10,8 +10,8 @@ const errors_js_1 = require("./errors.js");
 const options_js_1 = require("./options.js");
 const timers_js_1 = require("./timers.js");
 const WAIT_MOST = 10000; // for one call
-const WAITS_MOST = 64; // each takes one of a node's HTTP connections, so further ones poll
-const POLL_FIRST = 20, POLL_MOST = 4000;
+const WAITS_MOST = 64; // of each kind; each takes one of a node's HTTP connections, so further ones poll
+const POLL_FIRST = 20, POLL_MOST = { task: 4000, set: 1000 };
 const LAST_ANSWER = 200; // the node ends the wait at the timeout, and its answer has to come back
 const FIRST_ANSWER = 1000; // even a timeout of 0 connects and asks once
 const CROWD = 2; // more for each other wait with a timeout, whose calls can be ahead
@@ -44,16 +44,16 @@ async function waitFor(calls, options, question) {
     }
 }
 exports.waitFor = waitFor;
-async function askUntil(calls, { ask, hasEnded }, until, signal) {
+async function askUntil(calls, { kind, ask, hasEnded }, until, signal) {
     for (let pause = POLL_FIRST;;) {
-        const began = (0, timers_js_1.now)(), places = Number(calls.waits < WAITS_MOST), wait = places * Math.max(0, Math.min(until - began, WAIT_MOST));
-        calls.waits += places;
-        const answer = await ask((0, encoding_js_1.durationOf)("timeout", wait), { signal, isPoll: !wait }).finally(() => calls.waits -= places);
+        const began = (0, timers_js_1.now)(), places = Number(calls.waits[kind] < WAITS_MOST), wait = places * Math.max(0, Math.min(until - began, WAIT_MOST));
+        calls.waits[kind] += places;
+        const answer = await ask((0, encoding_js_1.durationOf)("timeout", wait), { signal, isPoll: !wait }).finally(() => calls.waits[kind] -= places);
         if (hasEnded(answer) || (0, timers_js_1.now)() >= until)
             return answer;
         const wasHeld = wait > 0 && (0, timers_js_1.now)() >= began + wait; // a node can also answer early, as when it stops
         if (!wasHeld)
             await (0, timers_js_1.sleep)(Math.min((0, timers_js_1.jitter)(pause), until - (0, timers_js_1.now)()), signal);
-        pause = wasHeld ? POLL_FIRST : Math.min(2 * pause, POLL_MOST);
+        pause = wasHeld ? POLL_FIRST : Math.min(2 * pause, POLL_MOST[kind]);
     }
 }

@@ -19,7 +19,7 @@ export class Calls {
         this.logger = logger;
         this.habits = habits;
         this.polledAt = -Infinity;
-        this.waits = 0;
+        this.waits = { task: 0, set: 0 };
         this.warnedAt = -Infinity;
         this.warnedOf = new Set();
         this.turns = { poll: new Turns(16), look: new Turns(16), change: new Turns(32), wait: new Turns(Infinity) };

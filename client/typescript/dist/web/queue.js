@@ -32,6 +32,7 @@ export class Queue {
     async wait(task, options) {
         const id = this.idOf(task), { calls } = this.client;
         const answer = await waitFor(calls, options, {
+            kind: "task",
             about: `task ${id}`,
             ask: (wait, given) => calls.call("POST", `${this.path}/tasks:wait?payloads=text`, { task_id: id, wait }, given),
             hasEnded: ({ end }) => ["done", "dead", "cancelled"].includes(wordIn(end)),

@@ -24,7 +24,8 @@ export class Settler {
         this.givenUp = new AbortController();
         stopping.addEventListener("abort", () => this.changed());
         setMaxListeners(2 * CALLS_MOST, this.givenUp.signal);
-        this.verdicts = new Verdicts(calls, queue, this.givenUp.signal);
+        setMaxListeners(0, stopping);
+        this.verdicts = new Verdicts(calls, queue, { givenUp: this.givenUp.signal, stopping });
     }
     add(outcomes) {
         const unbegun = [];

@@ -1,22 +1,36 @@
 import { final, pauseAfter, pauses } from "./calls.js";
 import { charactersOf } from "./encoding.js";
 import { errorOf, FilaError } from "./errors.js";
-import { clock, now, sleep } from "./timers.js";
+import { after, cancel, clock, now, sleep } from "./timers.js";
 import { Turns } from "./turns.js";
 export const CALL_LEASES = 1000;
-export const CALLS_MOST = 18;
+const LINE_CALLS = 14;
+export const CALLS_MOST = 2 * LINE_CALLS;
 const CALL_FOLLOW_UPS = 1000;
 const CALL_CHARACTERS = 512 << 10;
 const CALL_TIMEOUT = 5000;
 const CALLS_WITH_ROOM = 2;
+const HOLD_BACK_MOST = 4;
+const SMALL_CHARACTERS = 1 << 10;
 const ASKING_FOR_ROOM = 16;
+class Line {
+    constructor() {
+        this.waiting = [];
+        this.calls = 0;
+        this.withRoom = 0;
+        this.recent = 0;
+    }
+    get isHeldBack() {
+        return this.recent >= CALLS_WITH_ROOM || (this.withRoom >= CALLS_WITH_ROOM && this.waiting.every((each) => each.isPlainAck));
+    }
+}
 export class Verdicts {
-    constructor(calls, queue, signal) {
+    constructor(calls, queue, signals = {}) {
         this.calls = calls;
         this.queue = queue;
-        this.signal = signal;
-        this.waiting = [];
-        this.calling = { full: 0, withRoom: 0 };
+        this.signals = signals;
+        this.small = new Line();
+        this.large = new Line();
         this.crowds = new Map();
         this.isScheduled = false;
     }
@@ -28,19 +42,34 @@ export class Verdicts {
         return lacksRoom(verdict, answer) ? this.inTurn(placeOf(verdict, answer), repeat) : repeat();
     }
     flush() {
-        while (this.waiting.length && this.calling.full + this.calling.withRoom < CALLS_MOST) {
-            const { count, isFull } = nextCall(this.waiting), kind = isFull ? "full" : "withRoom";
-            if (!isFull && this.calling.withRoom === CALLS_WITH_ROOM)
-                return;
-            this.calling[kind]++;
-            void this.call(partsOf(this.waiting.splice(0, count))).then(() => {
-                this.calling[kind]--;
-                this.schedule();
-            });
+        for (const line of [this.small, this.large]) {
+            while (line.waiting.length && line.calls < LINE_CALLS) {
+                const { count, isFull } = nextCall(line.waiting);
+                if (!isFull && line.isHeldBack)
+                    break;
+                void this.callFrom(line, partsOf(line.waiting.splice(0, count)), isFull ? 0 : 1);
+            }
         }
     }
+    async callFrom(line, parts, withRoom) {
+        let recent = withRoom;
+        const age = () => {
+            line.recent -= recent;
+            recent = 0;
+            this.schedule();
+        };
+        const timer = after(HOLD_BACK_MOST, age);
+        line.calls++;
+        line.withRoom += withRoom;
+        line.recent += recent;
+        await this.call(parts);
+        line.calls--;
+        line.withRoom -= withRoom;
+        cancel(timer);
+        age();
+    }
     schedule() {
-        if (this.isScheduled || !this.waiting.length)
+        if (this.isScheduled || !(this.small.waiting.length || this.large.waiting.length))
             return;
         this.isScheduled = true;
         clock.soon(() => {
@@ -50,8 +79,10 @@ export class Verdicts {
     }
     tryOnce(verdict) {
         const { verb, leases, options } = verdict, key = verb === "complete" ? verdict : verb + JSON.stringify(options);
+        const characters = charactersOf(leases) + charactersOf(options), isSmall = characters <= SMALL_CHARACTERS * leases.length;
+        const line = isSmall ? this.small : this.large;
         return new Promise((resolve, reject) => {
-            this.waiting.push({ verdict, key, characters: charactersOf(leases) + charactersOf(options), goesAlone: false, resolve, reject });
+            line.waiting.push({ verdict, key, characters, line, isPlainAck: isSmall && verb === "ack", goesAlone: false, resolve, reject });
             this.schedule();
         });
     }
@@ -63,7 +94,8 @@ export class Verdicts {
             if (Array.isArray(answer))
                 return answer;
             [refusal, refusedAt] = [answer, now()];
-            if (refusedAt > began + CALL_TIMEOUT)
+            const isOver = this.signals.stopping?.aborted && lacksRoom(verdict, refusal) && refusal.reason !== "OVERLOADED";
+            if (isOver || refusedAt > began + CALL_TIMEOUT)
                 throw final(refusal, refusal.maybeDone, refusedAt - began);
         }
     }
@@ -71,12 +103,13 @@ export class Verdicts {
         const crowd = this.crowds.get(place) ?? { turns: new Turns(ASKING_FOR_ROOM), size: 0 };
         this.crowds.set(place, crowd);
         crowd.size++;
-        await crowd.turns.begin(Infinity);
+        const hasTurn = await crowd.turns.begin(Infinity, this.signals.stopping).then(() => true, () => false);
         try {
             return await run();
         }
         finally {
-            crowd.turns.end();
+            if (hasTurn)
+                crowd.turns.end();
             if (--crowd.size === 0)
                 this.crowds.delete(place);
         }
@@ -87,7 +120,7 @@ export class Verdicts {
         let maybeDone = false, roomRefusal;
         try {
             const reply = await this.calls.call("POST", `queues/${this.queue}/tasks:${isPlain ? verdict.verb : "settle"}`, request, {
-                timeout: CALL_TIMEOUT, signal: this.signal, onDoubt: () => maybeDone = true,
+                timeout: CALL_TIMEOUT, signal: this.signals.givenUp, onDoubt: () => maybeDone = true,
                 endsWith: (error) => isPlain && lacksRoom(verdict, error) && Boolean(roomRefusal = error),
             });
             parts.forEach((part, at) => this.answer(part, isPlain ? { [verdict.verb]: reply } : reply.results[at], maybeDone));
@@ -123,7 +156,7 @@ export class Verdicts {
     separate(refused) {
         for (const each of refused)
             each.goesAlone = true;
-        this.waiting = refused.concat(this.waiting);
+        refused[0].line.waiting.unshift(...refused);
     }
 }
 const followUpsOf = (verdict) => verdict.verb === "complete" ? verdict.options.follow_ups : [];

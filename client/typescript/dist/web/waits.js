@@ -4,7 +4,7 @@ import { checked, SIGNAL, TIME } from "./options.js";
 import { deadline, jitter, now, sleep } from "./timers.js";
 const WAIT_MOST = 10000;
 const WAITS_MOST = 64;
-const POLL_FIRST = 20, POLL_MOST = 4000;
+const POLL_FIRST = 20, POLL_MOST = { task: 4000, set: 1000 };
 const LAST_ANSWER = 200;
 const FIRST_ANSWER = 1000;
 const CROWD = 2;
@@ -35,16 +35,16 @@ export async function waitFor(calls, options, question) {
         signal?.removeEventListener("abort", passOn);
     }
 }
-async function askUntil(calls, { ask, hasEnded }, until, signal) {
+async function askUntil(calls, { kind, ask, hasEnded }, until, signal) {
     for (let pause = POLL_FIRST;;) {
-        const began = now(), places = Number(calls.waits < WAITS_MOST), wait = places * Math.max(0, Math.min(until - began, WAIT_MOST));
-        calls.waits += places;
-        const answer = await ask(durationOf("timeout", wait), { signal, isPoll: !wait }).finally(() => calls.waits -= places);
+        const began = now(), places = Number(calls.waits[kind] < WAITS_MOST), wait = places * Math.max(0, Math.min(until - began, WAIT_MOST));
+        calls.waits[kind] += places;
+        const answer = await ask(durationOf("timeout", wait), { signal, isPoll: !wait }).finally(() => calls.waits[kind] -= places);
         if (hasEnded(answer) || now() >= until)
             return answer;
         const wasHeld = wait > 0 && now() >= began + wait;
         if (!wasHeld)
             await sleep(Math.min(jitter(pause), until - now()), signal);
-        pause = wasHeld ? POLL_FIRST : Math.min(2 * pause, POLL_MOST);
+        pause = wasHeld ? POLL_FIRST : Math.min(2 * pause, POLL_MOST[kind]);
     }
 }
