@@ -24,6 +24,7 @@ from fila.v1 import admin_pb2, queue_pb2
 OK = {"status": queue_pb2.ACK_STATUS_OK}
 FULL = status("RESOURCE_EXHAUSTED", "QUEUE_FULL", 0.0)
 INVALID = status("INVALID_ARGUMENT", "REQUEST_TOO_LARGE")
+DENIED = status("PERMISSION_DENIED", "PERMISSION_DENIED")
 FIELDS = _settle_line._FIELDS
 
 
@@ -46,6 +47,7 @@ class Rules(unittest.IsolatedAsyncioTestCase):
 
     async def asyncSetUp(self) -> None:
         self.enterContext(mock.patch.object(_settle_line, "CALLS_APART", 3600))
+        self.enterContext(mock.patch.object(_settle_line, "HOLD_SECONDS", 3600))
         self.enterContext(mock.patch.object(_calls, "PAUSE_FIRST", 0))
         self.enterContext(mock.patch.object(_settler.Settler, "_send", self.call))
         self.is_busy = False
@@ -55,11 +57,18 @@ class Rules(unittest.IsolatedAsyncioTestCase):
         self.open: dict[str, tuple[Any, asyncio.Future[Any]]] = {}
         self.settler = _settler.Settler(mock.Mock(), mock.Mock(), "mail", self.tasks.values(), lambda: self.is_busy)
         self.addCleanup(self.settler.close)
+        self.called = asyncio.Event()
 
     def call(self, request: Any) -> Awaitable[Any]:
         self.sent.append(", ".join(f"{FIELDS[type(part)]} {ids_of(part)}" for part in parts_of(request)))
         self.open[self.sent[-1]] = request, asyncio.Future()
+        self.called.set()
         return self.open[self.sent[-1]][1]
+
+    async def until_open(self, call: str) -> None:
+        while call not in self.open:
+            self.called.clear()
+            await asyncio.wait_for(self.called.wait(), PATIENCE_SECONDS)
 
     async def turns(self) -> None:
         for _ in range(20):
@@ -133,12 +142,50 @@ class Rules(unittest.IsolatedAsyncioTestCase):
         await self.end(d=None)
         self.assertEqual(self.sent, ["ack a", "ack b, complete c", "ack d"])
 
-    async def test_calls_keep_their_limits_and_full_ones_need_no_pause(self) -> None:
+    async def test_a_full_call_leaves_at_once(self) -> None:
+        self.enterContext(mock.patch.object(_settle_line, "CALL_BYTES", 5000))
+        await self.end(a=None)
+        await self.end(b=None)
+        await self.end(c=bytes(2000), d=bytes(2000), e=bytes(2000))
         self.is_busy = True
-        await self.end(a=self.then(600), b=self.then(400), c=self.then(size=600_000), d=self.then(size=2 << 20), e=None)
-        while self.open:
-            await self.answer(next(iter(self.open)))
-        self.assertEqual(self.sent, ["complete a, complete b", "complete c", "complete d", "ack e"])
+        await self.end(f=bytes(4000))
+        self.assertEqual(self.sent, ["ack a", "ack b", "ack cd", "ack e"])
+
+    async def test_a_call_has_at_most_a_thousand_next_tasks(self) -> None:
+        await self.end(a=self.then(600), b=self.then(400), c=self.then())
+        self.assertCountEqual(", ".join(self.sent).split(", "), ["complete a", "complete b", "complete c"])
+        self.assertIn("complete c", self.sent)
+
+    async def test_large_verdicts_go_alone_and_hold_up_nothing(self) -> None:
+        self.is_busy = True
+        await self.end(a=self.then(size=200_000), b=self.then(size=200_000))
+        await self.end(d=None)
+        self.assertEqual(self.sent, ["complete a", "complete b", "ack d"])
+
+    async def test_small_verdicts_stay_out_of_uploads(self) -> None:
+        await self.end(a=self.then(size=50_000), b=None, c=bytes(50_000), d=KeyError(), e=self.then())
+        await self.end(f=self.then(size=10_000), g=None, h=self.then(size=10_000))
+        self.assertEqual(self.sent, ["complete a, ack c", "ack b", "nack d, complete e",
+                                     "complete f, complete h", "ack g"])
+
+    async def test_unanswered_calls_hold_up_the_next_one_only_for_a_moment(self) -> None:
+        self.enterContext(mock.patch.object(_settle_line, "HOLD_SECONDS", 0.004))
+        for name in "abcd":
+            await self.save(name)
+            await self.until_open(f"extend {name}")
+        for name, outcome, call in ("e", None, "ack"), ("f", None, "ack"), ("g", self.then(), "complete"), \
+                                   ("h", KeyError(), "nack"):
+            await self.end(**{name: outcome})
+            await self.until_open(f"{call} {name}")
+        self.assertEqual(len(self.open), 8)
+
+    async def test_an_upload_does_not_prolong_a_pause(self) -> None:
+        self.enterContext(mock.patch.object(_settle_line, "CALLS_APART", 0.02))
+        self.is_busy = True
+        await self.end(a=self.then(size=50_000))
+        await self.end(b=None)
+        await self.until_open("ack b")
+        self.assertEqual(list(self.open), ["complete a", "ack b"])
 
     async def test_a_call_has_at_most_a_thousand_leases(self) -> None:
         await self.end(**{chr(0x4e00 + number): None for number in range(1001)})
@@ -151,7 +198,9 @@ class Rules(unittest.IsolatedAsyncioTestCase):
             await self.save(names)
         await self.answer("extend b")
         self.assertEqual(self.sent, ["ack a", "extend b", "extend c", "extend de"])
-        await self.answer("extend de", status("PERMISSION_DENIED", "PERMISSION_DENIED"))
+        await self.answer("extend de", DENIED)
+        for name in "de":
+            await self.answer(f"extend {name}", DENIED)
         self.assertEqual([type(self.jobs[name].exception()) for name in "de"], [fila.Denied] * 2)
 
     async def test_a_checkpoint_that_nobody_awaits_any_more_disturbs_no_other(self) -> None:
@@ -169,10 +218,12 @@ class Rules(unittest.IsolatedAsyncioTestCase):
 
     async def test_each_part_has_its_own_fate(self) -> None:
         await self.end(a=self.then(), b=self.then(), c=self.then(), d=KeyError(), e=None)
+        conflict = status("ALREADY_EXISTS", "TASK_ID_CONFLICT")
+        await self.answer(self.sent[0], a=FULL, b=conflict, d=status("ABORTED"))
         with self.assertLogs("fila", "ERROR"):
-            await self.answer(self.sent[0], a=FULL, b=status("ALREADY_EXISTS", "TASK_ID_CONFLICT"), d=status("ABORTED"))
+            await self.answer("complete b", conflict)
         self.assertEqual(self.accepted(), "ce")
-        self.assertCountEqual(", ".join(self.sent[1:]).split(", "), ["complete a", "nack b", "nack d"])
+        self.assertCountEqual(self.sent[1:], ["complete a", "complete b", "nack b", "nack d"])
         nacks = [part for request, _ in self.open.values() for part in parts_of(request) if ids_of(part) in "bd"]
         self.assertEqual({ids_of(nack): nack.reject for nack in nacks}, {"b": True, "d": False})
 
@@ -184,37 +235,47 @@ class Rules(unittest.IsolatedAsyncioTestCase):
         await self.end(d=None)
         self.assertEqual(list(self.open), ["complete a, complete b", "complete c", "ack d"])
 
-    async def test_a_refused_call_is_sent_part_by_part_and_a_large_part_in_halves(self) -> None:
+    async def test_a_refused_call_is_sent_verdict_by_verdict(self) -> None:
         await self.end(a=None, b=None, c=self.then())
         await self.answer("ack ab, complete c", INVALID)
-        await self.answer("ack ab", INVALID)
         for call in "complete c", "ack a", "ack b":
             await self.answer(call)
-        self.assertEqual(self.accepted(), "abc")
+        self.assertEqual((self.accepted(), len(self.sent)), ("abc", 4))
+
+    async def test_merged_nacks_that_are_refused_go_in_their_original_form(self) -> None:
+        await self.end(a=OSError("one"), b=OSError("other"))
+        await self.answer("nack ab", status("FAILED_PRECONDITION", "UPGRADE_NEEDED"))
+        self.assertEqual([(nack.reason, nack.leases[0].reason) for nack, _ in self.open.values()],
+                         [("OSError: one", ""), ("OSError: other", "")])
+
+    async def test_each_refused_part_gets_a_plain_call(self) -> None:
+        """Only that call renews a token, or drops an invalid trace context."""
+        await self.end(a=None, b=None, c=self.then(), d=self.then(), e=KeyError())
+        await self.answer(self.sent[0], ab=DENIED, c=DENIED, d=status("INVALID_ARGUMENT", "TRACEPARENT_INVALID"))
+        self.assertEqual(list(self.open), ["ack a", "ack b", "complete c", "complete d"])
+        for call in "ack a", "complete c", "complete d":
+            await self.answer(call)
+        with self.assertLogs("fila", "ERROR"):
+            await self.answer("ack b", DENIED)
+        self.assertEqual((self.accepted(), self.open, self.settler.unconfirmed), ("acde", {}, {}))
 
     async def test_a_failure_of_many_acks_is_logged_once(self) -> None:
+        self.enterContext(mock.patch.object(_settler, "CALL_SECONDS", 0))
         await self.end(a=None, b=None)
-        with self.assertLogs("fila", "ERROR") as logs:
-            await self.answer("ack ab", status("PERMISSION_DENIED", "PERMISSION_DENIED"))
-        self.assertEqual((len(logs.output), self.accepted(), self.settler.unconfirmed), (1, "", {}))
+        with self.assertLogs("fila", "WARNING") as logs:
+            await self.answer("ack ab", status("UNAVAILABLE"))
+        self.assertEqual((len(logs.output), list(self.open)), (1, ["ack ab"]))
 
-    async def test_an_invalid_trace_context_is_dropped(self) -> None:
-        await self.end(a=fila.Done(then=[("next", fila.NewTask("", traceparent="junk"))]), b=None)
-        with self.assertLogs("fila", "WARNING"):
-            await self.answer(self.sent[0], a=status("INVALID_ARGUMENT", "TRACEPARENT_INVALID"))
-        self.assertEqual(self.open["complete a"][0].follow_ups[0].task.traceparent, "")
-
-    async def test_next_tasks_and_refused_results_count_as_unsent(self) -> None:
+    async def test_verdicts_count_as_unsent_until_they_are_confirmed(self) -> None:
         self.enterContext(mock.patch.object(_settler, "UNSENT_BYTES_MOST", 1000))
         self.enterContext(mock.patch.object(_settler, "PAUSE_SECONDS_MOST", 3600))
         self.enterContext(mock.patch.object(_settler, "CALL_SECONDS", 7200))
-        await self.end(a=bytes(1000))
-        await self.end(b=None)
-        await self.end(c=self.then(size=1000))
+        await self.end(a=self.then(size=200_000))
         self.assertFalse(self.settler.keeps_up)
-        await self.answer("ack b")
+        await self.answer("complete a")
         self.assertTrue(self.settler.keeps_up)
-        await self.answer("ack a", status("RESOURCE_EXHAUSTED", "DISK_LOW", 3600))
+        await self.end(b=bytes(1000))
+        await self.answer("ack b", status("RESOURCE_EXHAUSTED", "DISK_LOW", 3600))
         self.assertFalse(self.settler.keeps_up)
 
 
@@ -297,6 +358,28 @@ class OnANode(unittest.IsolatedAsyncioTestCase):
         await self.ends(receipts)
         self.assertEqual(self.client.get_queue("narrow").ready, 21)
         self.assertEqual(attempts, [1] * 40)
+
+    async def test_large_next_tasks_that_wait_for_room_do_not_stop_the_worker(self) -> None:
+        async def handle(task: fila.Task) -> object:
+            return fila.Done(then=[("tight", bytes(200_000))]) if task.text == "large" else None
+
+        self.enterContext(mock.patch.object(_settler, "UNSENT_BYTES_MOST", 1000))
+        self.client.configure_queue("tight", max_tasks=1)
+        self.client.enqueue("tight", "")
+        receipts = self.client.enqueue_many("bulky", ["large", "plain", "plain", "plain"])
+        self.start("bulky", handle, concurrency=1, prefetch=0)
+        self.assertEqual([type(each) for each in await self.ends(receipts[1:])], [fila.Result] * 3)
+        self.client.configure_queue("tight", max_tasks=None)
+
+    async def test_an_invalid_trace_context_is_dropped(self) -> None:
+        async def handle(task: fila.Task) -> object:
+            return fila.Done(then=[("traced-next", fila.NewTask("", traceparent="junk"))])
+
+        receipts = self.client.enqueue_many("traced", range(4))
+        with self.assertLogs("fila", "WARNING"):
+            self.start("traced", handle, concurrency=4)
+            await self.ends(receipts)
+        self.assertEqual(self.client.get_queue("traced-next").ready, 4)
 
     async def test_no_verdict_waits_once_the_prefetched_tasks_have_gone_back(self) -> None:
         async def handle(task: fila.Task) -> None:

@@ -92,7 +92,8 @@ class Waits:
         self._at_nodes: Set[WaitLimit] = set()
 
     def ask(self, request: Any, limit: WaitLimit) -> Steps[Any]:
-        """Makes a WaitTask or a GetSet that waits at the node. The answer can come before the end all the same."""
+        """Makes a WaitTask or a GetSet that waits at the node. The task or set may still be unfinished when this
+        returns, so the caller has to check, and ask again."""
         def call(timeout: float, wait: float) -> Steps[Any]:
             request.wait.CopyFrom(duration(wait))
             return self._call(request, timeout=timeout)

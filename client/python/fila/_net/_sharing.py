@@ -1,4 +1,4 @@
-"""Lets concurrent enqueues share a request, whatever their queues. client/go/sharing.go does the same.
+"""Lets concurrent enqueues share a request, whatever their queues.
 
 While two tasks or more are on their way, further ones gather in a batch. It leaves when the others are answered, when
 it is full, or after a few milliseconds. So one or two callers never wait, and a distant cluster costs no second round

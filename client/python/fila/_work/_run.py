@@ -221,7 +221,7 @@ class _Shift:
         self._awake_at = 0.0  # the tick before the last, because the last one may have ended a blockage
         self._grace_ends = math.inf
         self._held: Dict[Task, float] = {}  # with when to extend their leases
-        self._settler = Settler(carry_out, calls, worker.queue, self._held, self._verdicts_can_wait)
+        self._settler = Settler(carry_out, calls, worker.queue, self._held, self._verdicts_can_wait, self._changed.set)
         self._running: Dict[Task, Attempt] = {}
         self._checkpoints = _checkpoints.Checkpoints(self._extend_with_checkpoint, self._interrupt)
         self._holding_groups: Set[Task] = set()  # no task is taken or begun until their snoozes are answered

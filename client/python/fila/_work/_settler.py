@@ -11,7 +11,6 @@ from typing import Any, Awaitable, Callable, Container, Dict, List, Optional, Ty
 from fila._base import _clock
 from fila._base._steps import Steps
 from fila._calls import _calls
-from fila._calls._traces import drop_invalid_traces
 from fila._work import _policy
 from fila._work._settle_line import CALL_LEASES, SettleLine
 from fila._work._settlement import Settlement, follow_ups_refused, lease_of, retry_delay, returned
@@ -33,22 +32,24 @@ CarryOut = Callable[[Steps[Any]], Awaitable[Any]]
 
 
 class Settler:
-    """For one worker, on its event loop. `held` has the tasks whose leases it keeps.
+    """For one worker, on its event loop. `held` has the tasks whose leases it keeps. `on_room` hears that
+    `keeps_up` may have become true although no task was settled.
 
     Verdicts share one line. Checkpoints have their own, because handlers wait for them, and must not wait for a pause
     or a large result. So have next tasks that were refused, because thousands can be waiting for room in a queue.
     """
 
     def __init__(self, carry_out: CarryOut, calls: _calls.Calls, queue: str, held: Container[Task],
-                 can_wait: Callable[[], bool]) -> None:
+                 can_wait: Callable[[], bool], on_room: Callable[[], None] = lambda: None) -> None:
         self.stopping = False
         self.unconfirmed: Dict[Task, bool] = {}  # verdicts whose calls have not ended, and whether each is an ack
         self._carry_out = carry_out
         self._calls = calls
         self._queue = queue
         self._held = held
+        self._on_room = on_room
         self._quiet_until = _clock.now()
-        self._pausing_bytes = 0  # of verdicts that will join their line again
+        self._unsent_bytes = 0  # of verdicts that wait or are on their way, except next tasks that were refused
         self._logged_error: Optional[Error] = None
         self._verdicts = SettleLine(queue, self._send, can_wait)
         self._checkpoints = SettleLine(queue, self._send)
@@ -58,7 +59,7 @@ class Settler:
     @property
     def keeps_up(self) -> bool:
         """False while verdicts pile up, because handlers make them faster than the cluster stores them."""
-        return self._verdicts.unsent_bytes + self._pausing_bytes < UNSENT_BYTES_MOST
+        return self._unsent_bytes < UNSENT_BYTES_MOST
 
     def is_late(self) -> bool:
         """Whether an ack is on its way although its lease may be over. A dequeue must not overtake it: the ack counts
@@ -123,12 +124,14 @@ class Settler:
                     return None
 
     async def _ack(self, task: Task, request: queue_pb2.AckRequest, is_quick: bool) -> Optional[int]:
-        answer = self._verdicts.add(request)
+        size, answer = request.ByteSize(), self._verdicts.add(request)
+        self._unsent_bytes += size
         if is_quick:
             self._quick_acks[task] = answer
         result = await answer
         if isinstance(result, Error):  # the usual ack is spared two coroutines
             result = await self._result_of(request, answer)
+        self._unsent_bytes -= size
         self._quick_acks.pop(task, None)
         if result is None:
             return None
@@ -137,7 +140,10 @@ class Settler:
         return int(result.status)
 
     async def _return(self, task: Task, request: queue_pb2.NackRequest) -> Optional[int]:
+        size = request.ByteSize()
+        self._unsent_bytes += size
         result = await self._result_of(request, self._verdicts.add(request))
+        self._unsent_bytes -= size
         if result is None:
             return None
         task._dead = result.dead
@@ -147,7 +153,7 @@ class Settler:
 
     async def _complete(self, task: Task, request: queue_pb2.CompleteAndEnqueueRequest) -> Optional[int]:
         """While the next tasks are refused, for example because their queue is full, this task waits with its lease."""
-        outcome = await self._outcome_of(request, self._verdicts.add(request), self._refused)
+        outcome = await self._outcome_of(request, self._first_try(request), self._refused)
         while isinstance(error := outcome, Error):
             step = _policy.after_refusal(error, self.stopping)
             if step == _policy.REJECT:
@@ -167,6 +173,15 @@ class Settler:
         _log_problem(task.id, "" if request.lease.result_problem else outcome.result_problem)
         return int(outcome.status)
 
+    async def _first_try(self, request: queue_pb2.CompleteAndEnqueueRequest) -> Any:
+        size = request.ByteSize()
+        self._unsent_bytes += size
+        outcome = await self._verdicts.add(request)
+        self._unsent_bytes -= size
+        if isinstance(outcome, Error):
+            self._on_room()
+        return outcome
+
     async def _result_of(self, request: Any, answer: Awaitable[Any]) -> Any:
         """Repeats an ack or nack for as long as that can help. None if it failed for good."""
         while isinstance(outcome := await self._outcome_of(request, answer, self._verdicts), Error):
@@ -180,13 +195,9 @@ class Settler:
         """The result, or the last Error. After the first `answer`, it tries in `line` for as long as a call would."""
         began, tries = _clock.now(), 0
         while isinstance(outcome := await answer, Error):
-            if not drop_invalid_traces(request, outcome):
-                if not outcome.temporary or _clock.now() >= began + _patience(request) - PAUSE_SECONDS_MOST:
-                    break
-                size = request.ByteSize() if line is self._verdicts else 0
-                self._pausing_bytes += size
-                await _clock.sleep(min(_calls.pause_after(outcome, tries), PAUSE_SECONDS_MOST))
-                self._pausing_bytes -= size
+            if not outcome.temporary or _clock.now() >= began + _patience(request) - PAUSE_SECONDS_MOST:
+                break
+            await _clock.sleep(min(_calls.pause_after(outcome, tries), PAUSE_SECONDS_MOST))
             answer, tries = line.add(request), tries + 1
         return outcome
 
