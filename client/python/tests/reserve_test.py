@@ -113,6 +113,7 @@ class QuickAcks(unittest.IsolatedAsyncioTestCase):
 
     async def asyncSetUp(self) -> None:
         self.enterContext(mock.patch.object(_settle_line, "CALLS_APART", 3600))
+        self.enterContext(mock.patch.object(_settle_line, "BUSY_HOLD_SECONDS", 3600))
         self.enterContext(mock.patch.object(_settler, "ACK_WAIT_SECONDS", 3600))
         self.enterContext(mock.patch.object(_settler.Settler, "_send", self.call))
         self.answers: list[asyncio.Event] = []

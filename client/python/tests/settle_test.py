@@ -48,6 +48,7 @@ class Rules(unittest.IsolatedAsyncioTestCase):
     async def asyncSetUp(self) -> None:
         self.enterContext(mock.patch.object(_settle_line, "CALLS_APART", 3600))
         self.enterContext(mock.patch.object(_settle_line, "HOLD_SECONDS", 3600))
+        self.enterContext(mock.patch.object(_settle_line, "BUSY_HOLD_SECONDS", 3600))
         self.enterContext(mock.patch.object(_calls, "PAUSE_FIRST", 0))
         self.enterContext(mock.patch.object(_settler.Settler, "_send", self.call))
         self.is_busy = False
@@ -179,8 +180,16 @@ class Rules(unittest.IsolatedAsyncioTestCase):
             await self.until_open(f"{call} {name}")
         self.assertEqual(len(self.open), 8)
 
-    async def test_an_upload_does_not_prolong_a_pause(self) -> None:
-        self.enterContext(mock.patch.object(_settle_line, "CALLS_APART", 0.02))
+    async def test_a_busy_worker_waits_for_the_answer_to_its_last_call(self) -> None:
+        self.enterContext(mock.patch.object(_settle_line, "CALLS_APART", 0))
+        self.is_busy = True
+        for name in "abc":
+            await self.end(**{name: None})
+        await self.answer("ack a")
+        self.assertEqual(self.sent, ["ack a", "ack bc"])
+
+    async def test_a_busy_worker_waits_for_an_upload_only_for_a_moment(self) -> None:
+        self.enterContext(mock.patch.object(_settle_line, "BUSY_HOLD_SECONDS", 0.01))
         self.is_busy = True
         await self.end(a=self.then(size=50_000))
         await self.end(b=None)

@@ -17,6 +17,7 @@ from fila.v1 import queue_pb2
 CALLS = 2  # begin at once
 HOLD_SECONDS = 0.004  # between further calls, so a distant cluster costs no second round trip
 CALLS_APART = 0.02  # seconds
+BUSY_HOLD_SECONDS = 0.1  # instead, while a call is unanswered: more calls would only slow a busy cluster
 CALL_LEASES = CALL_FOLLOW_UPS = 1000  # queue.proto
 CALL_BYTES = 1 << 20
 SHARED_BYTES_MOST = 128 << 10  # a larger request gains nothing by sharing a call
@@ -140,7 +141,7 @@ class SettleLine:
 
     def _seconds_apart(self) -> float:
         if not self._is_hurried and self._can_wait():
-            return CALLS_APART
+            return BUSY_HOLD_SECONDS if self._under_way else CALLS_APART
         return HOLD_SECONDS if self._under_way >= CALLS else 0.0
 
     async def _wake_at(self, end: float) -> None:
