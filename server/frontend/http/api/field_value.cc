@@ -121,8 +121,9 @@ bool PutValue(const pb::FieldDescriptor& field, JsonValue* value, pb::Message* m
   const auto put = [&]<typename Value>(std::optional<Value> read,
                                        void (Access::*set)(pb::Message*, const Field*, Value) const,
                                        void (Access::*add)(pb::Message*, const Field*, Value) const) {
-    if (read) (message->GetReflection()->*(field.is_repeated() ? add : set))(message, &field, *std::move(read));
-    return read.has_value();
+    if (!read) return false;
+    (message->GetReflection()->*(field.is_repeated() ? add : set))(message, &field, *std::move(read));
+    return true;
   };
   switch (field.cpp_type()) {
     case Field::CPPTYPE_STRING:
