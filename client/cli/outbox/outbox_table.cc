@@ -23,9 +23,9 @@ constexpr absl::Duration kSetRetryPause = absl::Seconds(1);
 constexpr absl::Duration kWaitingSetsExpectedFor = absl::Minutes(1);
 constexpr absl::Duration kResistingRetryPause = absl::Seconds(10);
 constexpr size_t kFewRows = 32;
-// The transaction around a search costs more than the search for few rows. So quick looks go without it for this long
-// after a search that had it. They only choose the queues to read, and each read has the transaction's settings.
-constexpr absl::Duration kBareLooksFor = absl::Milliseconds(25);
+// All settings of kBeginSql cost more than the search for few rows. So for this long after a search that had them, such
+// a search gets only those of kLightBeginSql.
+constexpr absl::Duration kLightLooksFor = absl::Milliseconds(25);
 constexpr size_t kResistingRowsMax = 10'000;  // each read names them all
 
 // The table grows and shrinks faster than its statistics, so the planner must be kept on the index. It does that by
@@ -36,6 +36,9 @@ SELECT set_config('statement_timeout', '$0', true), set_config('idle_in_transact
        set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
        set_config('enable_sort', 'off', true), set_config('jit', 'off', true),
        set_config('row_security', 'off', true);)";
+
+// For the rest of one query string. A serializable read could abort the application's transactions.
+constexpr char kLightBeginSql[] = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = $0;";
 
 // Other users see only a session's name. PgBouncer keeps that for each client.
 constexpr char kEndOpeningSql[] = R"(
@@ -271,7 +274,7 @@ size_t OutboxTable::relayed_but_unmarked() const {
 absl::StatusOr<OutboxTable::Queues> OutboxTable::FindQueues(const std::optional<std::string>& after) {
   if (!after.has_value() && !crowded_) {
     absl::StatusOr<Queues> few =
-        Search(absl::Substitute(kQueuesOfFewRowsSql, name(), IsWaiting(), kFewRows), bare_until_);
+        Search(absl::Substitute(kQueuesOfFewRowsSql, name(), IsWaiting(), kFewRows), light_until_);
     if (!few.ok()) return few;
     std::vector<std::string>& names = few->names;
     crowded_ = names.size() == kFewRows;
@@ -285,12 +288,17 @@ absl::StatusOr<OutboxTable::Queues> OutboxTable::FindQueues(const std::optional<
   return queues;
 }
 
-absl::StatusOr<OutboxTable::Queues> OutboxTable::Search(const std::string& search, absl::Time bare_until) {
+absl::StatusOr<OutboxTable::Queues> OutboxTable::Search(const std::string& search, absl::Time light_until) {
   const absl::Time now = SinceBoot();
-  const bool is_bare = locked_ || now < bare_until;
-  const auto found = database_.Run(is_bare ? search : Begin() + search + "COMMIT");
+  std::string script = search;
+  if (!locked_ && now < light_until) {
+    script = absl::Substitute(kLightBeginSql, absl::ToInt64Milliseconds(database_.timeout())) + search;
+  } else if (!locked_) {
+    script = Begin() + search + "COMMIT";
+    light_until_ = now + kLightLooksFor;
+  }
+  const auto found = database_.Run(script);
   if (!found.ok()) return found.status();
-  if (!is_bare) bare_until_ = now + kBareLooksFor;
   const int last = found->size() - 1;
   Queues queues{.names = {}, .more = !found->IsNull(last, 0), .cost = absl::Seconds(found->Number(last, 1))};
   for (int i = 0; i <= last && !found->IsNull(i, 0); ++i) queues.names.push_back(found->Text(i, 0));

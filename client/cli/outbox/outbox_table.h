@@ -139,8 +139,8 @@ class OutboxTable {
   absl::Status Inspect();
   // From now on, the status counts this relay as working.
   void Sign();
-  // From `bare_until` on, it gets a transaction of its own, unless one is open.
-  absl::StatusOr<Queues> Search(const std::string& search, absl::Time bare_until);
+  // Before `light_until`, it goes without the planner's settings, unless the lock's transaction is open.
+  absl::StatusOr<Queues> Search(const std::string& search, absl::Time light_until);
   // SQL: whether a row has no error and doesn't resist.
   std::string IsWaiting() const;
   // A subquery for these rows.
@@ -166,7 +166,7 @@ class OutboxTable {
   bool retries_sets_ = true;  // in this turn
   bool retry_has_worked_ = false;
   bool crowded_ = false;  // many rows have waited since the table was last empty
-  absl::Time bare_until_ = absl::InfinitePast();
+  absl::Time light_until_ = absl::InfinitePast();
   bool locked_ = false;
   absl::Time lock_confirmed_;
   absl::Duration clock_offset_;

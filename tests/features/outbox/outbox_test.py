@@ -249,6 +249,17 @@ class Connections(Case):
         self.outbox.sql(f"GRANT DELETE ON fila_outbox TO {user}")
         self.outbox.drain()
 
+    def test_a_relay_takes_no_predicate_locks_that_could_abort_serializable_writers(self) -> None:
+        self.outbox.sql(f"ALTER DATABASE {self.outbox.name} SET default_transaction_isolation = serializable")
+        self.outbox.transaction().execute("SELECT 1")  # while it is open, the locks of later transactions stay
+        self.outbox.relay()
+        for number in numbers(20):
+            self.outbox.add(self.queue, number)
+            self.assertEqual(self.outbox.take(self.queue, 1), [number])
+        self.assertEqual(self.outbox.sql("SELECT relation::regclass::text FROM pg_locks WHERE mode = 'SIReadLock' AND "
+                                         "database = (SELECT oid FROM pg_database WHERE datname = current_database()) "
+                                         "AND relation::regclass::text LIKE 'fila%'"), [])
+
     def test_other_encodings_work(self) -> None:
         latin = self.enterContext(Outbox(POSTGRES, NODE, encoding="LATIN1"))
         latin.add(latin.name, "ação")
