@@ -26,10 +26,14 @@ class RefusalWriter {
   void Add(const std::string& source, std::string line) {
     const absl::Time now = absl::UnixEpoch() + absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch());
     const std::lock_guard lock(mutex_);
-    if (lines_.size() >= kRefusalSourcesMax * kRefusalLinesPerSourceMax) return;
+    if (lines_.size() >= kRefusalSourcesMax * kRefusalLinesPerSourceMax) {
+      ++dropped_;
+      return;
+    }
     const std::optional<uint64_t> left_out = limit_.Admit(source, line, now);
     if (!left_out) return;
-    if (*left_out > 0) absl::StrAppend(&line, " left_out=", *left_out);
+    const uint64_t missing = *left_out + std::exchange(dropped_, 0);
+    if (missing > 0) absl::StrAppend(&line, " left_out=", missing);
     lines_.push_back(std::move(line));
     added_.notify_one();
   }
@@ -50,6 +54,7 @@ class RefusalWriter {
   std::condition_variable added_;
   RefusalLimit limit_;
   std::deque<std::string> lines_;
+  uint64_t dropped_ = 0;  // because the log was stalled
 };
 
 }  // namespace

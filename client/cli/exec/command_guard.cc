@@ -95,7 +95,11 @@ void EndGuard(GuardPool::Guard guard) {
 
 // Nothing runs below an idle guard, and a stopped one would not notice the end of its socket.
 void EndIdleGuard(GuardPool::Guard guard) {
-  if (waitpid(guard.pid, nullptr, WNOHANG) == 0) kill(guard.pid, SIGKILL);
+  if (waitpid(guard.pid, nullptr, WNOHANG) != 0) {
+    close(guard.socket);
+    return;
+  }
+  kill(guard.pid, SIGKILL);
   EndGuard(guard);
 }
 

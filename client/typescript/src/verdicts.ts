@@ -2,7 +2,8 @@
 // way share the next one, as the parts of a Settle. Each caller gets the answer or the error of a call of its own.
 //
 // Small and large verdicts have a line each, so that no small one waits for the upload of large ones. Plain acks wait for
-// the calls ahead. The others wait for a few milliseconds at most, so a distant cluster costs them no second round trip.
+// the calls ahead. The others wait only a few milliseconds, up to LINE_CALLS calls, so a distant cluster costs them no
+// second round trip.
 
 import {Calls, final, pauseAfter, pauses} from "./calls.js";
 import {charactersOf} from "./encoding.js";

@@ -71,7 +71,8 @@ class _Batch:
 class SettleLine:
     """While calls are on their way, new requests wait a moment and share the next one. Use it on the event loop.
 
-    A call costs as much as several quick tasks. So for as long as requests `can_wait`, calls are CALLS_APART.
+    A call costs as much as several quick tasks. So for as long as requests `can_wait`, calls are CALLS_APART,
+    or further apart while one has no answer.
     A full call leaves at once. If a shared request is refused for good, it is sent again unchanged, in a plain call.
     `call` returns the response or raises an Error. It must not wait for room in a queue, so that repeats can share too.
     """
@@ -123,7 +124,7 @@ class SettleLine:
 
     @contextlib.contextmanager
     def hurried(self) -> Iterator[None]:
-        """Meanwhile, no request waits for others."""
+        """Meanwhile, requests go as if they could not wait."""
         self._is_hurried = True
         self.send_due()
         try:

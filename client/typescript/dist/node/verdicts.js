@@ -3,7 +3,8 @@
 // way share the next one, as the parts of a Settle. Each caller gets the answer or the error of a call of its own.
 //
 // Small and large verdicts have a line each, so that no small one waits for the upload of large ones. Plain acks wait for
-// the calls ahead. The others wait for a few milliseconds at most, so a distant cluster costs them no second round trip.
+// the calls ahead. The others wait only a few milliseconds, up to LINE_CALLS calls, so a distant cluster costs them no
+// second round trip.
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.Verdicts = exports.CALLS_MOST = exports.CALL_LEASES = void 0;
 const calls_js_1 = require("./calls.js");
