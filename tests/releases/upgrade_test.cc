@@ -256,6 +256,7 @@ TEST(Upgrade, StreamsWithAConcurrencyWaitForTheLastNode) {
     const grpc::Status status = stream->Finish();
     EXPECT_EQ(status.ok(), id == 1) << status.error_message();
     EXPECT_EQ(absl::StrContains(status.error_message(), "need version 0.7.0"), id != 1) << status.error_message();
+    EXPECT_EQ(absl::StrContains(status.error_details(), "google.rpc.RetryInfo"), id != 1) << "or a worker would exit";
   }
 }
 
