@@ -55,6 +55,7 @@ type Client struct {
 	api        filapb.QueueServiceClient
 	waits      chan struct{} // one element per open WaitTask
 	setWaits   chan struct{} // one element per GetSet that a node can hold
+	setPoll    time.Duration // setPollMax, except in tests
 	batchBytes atomic.Int64  // the most that the next EnqueueBatch call may have
 	hooks      []Hook
 }
@@ -88,7 +89,7 @@ func connect(config Config, getenv func(string) string) (*Client, error) {
 	}
 	conn := &conn{cluster: cluster, timeout: cmp.Or(config.Timeout, 30*time.Second), logger: cmp.Or(config.Logger, slog.Default())}
 	conn.sharing = &sharing{conn: conn, gather: gatherOfTask, lines: map[string]*line{}}
-	client := &Client{conn: conn, api: filapb.NewQueueServiceClient(conn), hooks: slices.Clone(config.Hooks)}
+	client := &Client{conn: conn, api: filapb.NewQueueServiceClient(conn), setPoll: setPollMax, hooks: slices.Clone(config.Hooks)}
 	client.waits, client.setWaits = make(chan struct{}, waitsMax), make(chan struct{}, setWaitsMax)
 	client.batchBytes.Store(bytesOfFirstCall)
 	return client, nil

@@ -15,7 +15,7 @@ import (
 
 const (
 	setsOfPage  = 1000
-	setWaitsMax = 2000 // with waitsMax, fewer than the 7,000 that a node holds. Further ones poll
+	setWaitsMax = 2000 // with waitsMax, fewer than the 7,000 that a node holds. Further ones poll until they get a place
 	setPollMax  = time.Second
 )
 
@@ -173,19 +173,21 @@ func (c *Client) WaitSet(ctx context.Context, name string) (SetStatus, error) {
 		}
 		return set.State == SetFinished || set.State == SetFailed, err
 	}
-	err := awaitEnd(ctx, setPollMax, func() (bool, error) {
-		select {
-		case c.setWaits <- struct{}{}:
-			defer func() { <-c.setWaits }()
-		default:
-			return read(0)
-		}
+	err := awaitEnd(ctx, func() (bool, error) {
 		if set.State == "" { // a call that is cancelled while the node holds it brings no status
 			if ended, err := read(0); ended || err != nil {
 				return ended, err
 			}
 		}
-		return read(waitOfCallMax)
+		select {
+		case c.setWaits <- struct{}{}:
+			defer func() { <-c.setWaits }()
+			return read(waitOfCallMax)
+		case <-time.After(jitter(c.setPoll)): // thousands wait, so quicker polls would flood the node
+			return read(0)
+		case <-ctx.Done():
+			return false, ctx.Err()
+		}
 	})
 	switch {
 	case temporary(err): // only the end of ctx stops the repeats

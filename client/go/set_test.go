@@ -65,10 +65,61 @@ func TestAWaitForAFinishedSetTakesOneCall(t *testing.T) {
 	}
 }
 
+func TestAWaitForASetWithoutAPlacePollsSlowly(t *testing.T) {
+	const poll = 200 * time.Millisecond
+	node := startNode(t)
+	client := dial(t, fila.Config{}, node)
+	client.LimitSetWaits(0, poll)
+	ctx, cancel := context.WithCancel(t.Context())
+	node.on(func(string, any) error {
+		if node.count("GetSet") == 4 {
+			cancel()
+		}
+		return nil
+	}, nil)
+	began := time.Now()
+	set, err := client.WaitSet(ctx, "album")
+	if took := time.Since(began); err != context.Canceled || set.State != fila.SetOpen || took < 3*poll/2 {
+		t.Errorf("%+v, %v, after %v", set, err, took)
+	}
+}
+
+func TestAWaitForASetTakesAPlaceThatBecomesFree(t *testing.T) {
+	node := startNode(t)
+	client := dial(t, fila.Config{}, node)
+	client.LimitSetWaits(1, time.Hour)
+	var waits sync.WaitGroup
+	defer waits.Wait()
+	calls := make(chan *filapb.GetSetRequest, 4)
+	node.on(func(_ string, request any) error {
+		if get, ok := request.(*filapb.GetSetRequest); ok {
+			if calls <- get; get.Wait.AsDuration() > 0 {
+				<-t.Context().Done()
+			}
+		}
+		return nil
+	}, nil)
+	start := func(name string) context.CancelFunc {
+		ctx, cancel := context.WithCancel(t.Context())
+		waits.Go(func() { _, _ = client.WaitSet(ctx, name) })
+		receive(t, calls) // its first read
+		return cancel
+	}
+	endFirst := start("first")
+	defer endFirst()
+	receive(t, calls) // so it has the place
+	defer start("second")()
+	endFirst()
+	if call := receive(t, calls); call.Name != "second" || call.Wait.AsDuration() == 0 {
+		t.Errorf("got %v", call)
+	}
+}
+
 func TestWaitsForSetsHoldUpNoOtherWait(t *testing.T) {
 	const count = 4000 // as many as there are places for results
 	node := startNode(t)
 	client := dial(t, fila.Config{}, node)
+	client.LimitSetWaits(count/2, time.Millisecond)
 	ctx, cancel := context.WithCancel(t.Context())
 	var waits sync.WaitGroup
 	defer waits.Wait()

@@ -54,7 +54,7 @@ func incomplete(taskID, problem string) error {
 // also finds the task in its queue's history.
 func (c *Client) Wait(ctx context.Context, queue, taskID string) ([]byte, error) {
 	var response *filapb.WaitTaskResponse
-	err := awaitEnd(ctx, pauseMax, func() (ended bool, err error) {
+	err := awaitEnd(ctx, func() (ended bool, err error) {
 		response, err = c.askInTurn(ctx, &filapb.WaitTaskRequest{Queue: queue, TaskId: taskID})
 		return response.GetEnd() != filapb.TaskEnd_TASK_END_UNSPECIFIED, err
 	})
@@ -74,8 +74,8 @@ func (c *Client) Wait(ctx context.Context, queue, taskID string) ([]byte, error)
 }
 
 // awaitEnd asks whether a task or set has ended until it has, there is an error that does not pass, or ctx ends.
-func awaitEnd(ctx context.Context, longestPause time.Duration, ask func() (ended bool, err error)) error {
-	for pause := waitPauseMin; ; pause = min(pause*3/2, longestPause) {
+func awaitEnd(ctx context.Context, ask func() (ended bool, err error)) error {
+	for pause := waitPauseMin; ; pause = min(pause*3/2, pauseMax) {
 		began := time.Now()
 		ended, err := ask()
 		if failure, ok := errors.AsType[*Error](err); ok && failure.retry {
