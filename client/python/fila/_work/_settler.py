@@ -83,7 +83,7 @@ class Settler:
         if isinstance(settlement, queue_pb2.NackRequest):
             status = await self._return(task, settlement)
         elif isinstance(settlement, queue_pb2.AckRequest):
-            status = await self._ack(task, settlement, is_quick)
+            status = _status_of_ack(settlement, await self._deliver(settlement, task if is_quick else None))
         else:
             status = await self._complete(task, settlement)
         del self.unconfirmed[task]
@@ -123,27 +123,23 @@ class Settler:
                 if not error.temporary:
                     return None
 
-    async def _ack(self, task: Task, request: queue_pb2.AckRequest, is_quick: bool) -> Optional[int]:
+    async def _deliver(self, request: Settlement, quick: Optional[Task] = None) -> Any:
+        """Sends a verdict, which counts as unsent meanwhile. The outcome of an ack or nack is that of _result_of. Next
+        tasks get only one try, because refused ones must not stop the worker. `quick`: the task of a quick ack."""
         size, answer = request.ByteSize(), self._verdicts.add(request)
         self._unsent_bytes += size
-        if is_quick:
-            self._quick_acks[task] = answer
-        result = await answer
-        if isinstance(result, Error):  # the usual ack is spared two coroutines
-            result = await self._result_of(request, answer)
+        if quick:
+            self._quick_acks[quick] = answer
+        outcome = await answer
+        if isinstance(outcome, Error) and not isinstance(request, queue_pb2.CompleteAndEnqueueRequest):
+            outcome = await self._result_of(request, answer)
         self._unsent_bytes -= size
-        self._quick_acks.pop(task, None)
-        if result is None:
-            return None
-        if result.result_problem and not request.leases[0].result_problem:
-            _log_problem(task.id, result.result_problem)
-        return int(result.status)
+        if quick:
+            self._quick_acks.pop(quick, None)
+        return outcome
 
     async def _return(self, task: Task, request: queue_pb2.NackRequest) -> Optional[int]:
-        size = request.ByteSize()
-        self._unsent_bytes += size
-        result = await self._result_of(request, self._verdicts.add(request))
-        self._unsent_bytes -= size
+        result = await self._deliver(request)
         if result is None:
             return None
         task._dead = result.dead
@@ -174,10 +170,7 @@ class Settler:
         return int(outcome.status)
 
     async def _first_try(self, request: queue_pb2.CompleteAndEnqueueRequest) -> Any:
-        size = request.ByteSize()
-        self._unsent_bytes += size
-        outcome = await self._verdicts.add(request)
-        self._unsent_bytes -= size
+        outcome = await self._deliver(request)
         if isinstance(outcome, Error):
             self._on_room()
         return outcome
@@ -217,6 +210,14 @@ class Settler:
 
 def _patience(request: Any) -> float:
     return CALL_SECONDS + _calls.upload_seconds(request)
+
+
+def _status_of_ack(request: queue_pb2.AckRequest, result: Optional[queue_pb2.AckResult]) -> Optional[int]:
+    if result is None:
+        return None
+    if result.result_problem and not request.leases[0].result_problem:
+        _log_problem(request.leases[0].task_id, result.result_problem)
+    return int(result.status)
 
 
 def logged(task: Task, settlement: S) -> S:
