@@ -56,7 +56,9 @@ class Rules(unittest.IsolatedAsyncioTestCase):
         self.jobs: dict[str, asyncio.Future[Any]] = {}
         self.sent: list[str] = []  # such as "ack ab, nack c"
         self.open: dict[str, tuple[Any, asyncio.Future[Any]]] = {}
-        self.settler = _settler.Settler(mock.Mock(), mock.Mock(), "mail", self.tasks.values(), lambda: self.is_busy)
+        self.on_room = mock.Mock()
+        self.settler = _settler.Settler(mock.Mock(), mock.Mock(), "mail", self.tasks.values(), lambda: self.is_busy,
+                                        self.on_room)
         self.addCleanup(self.settler.close)
         self.called = asyncio.Event()
 
@@ -75,13 +77,13 @@ class Rules(unittest.IsolatedAsyncioTestCase):
         for _ in range(20):
             await asyncio.sleep(0)
 
-    async def end(self, **outcomes: object) -> None:
+    async def end(self, *, quick: bool = False, **outcomes: object) -> None:
         """Each handler has returned or raised this."""
         for name, outcome in outcomes.items():
             task = self.tasks[name] = fila.Task("mail", name, b"")
             request = (_settlement.after_failure(task, outcome) if isinstance(outcome, Exception)
                        else _settlement.after_success(task, outcome))
-            self.jobs[name] = asyncio.ensure_future(self.settler.settle(task, request))
+            self.jobs[name] = asyncio.ensure_future(self.settler.settle(task, request, quick))
         await self.turns()
 
     async def save(self, names: str) -> None:
@@ -275,6 +277,53 @@ class Rules(unittest.IsolatedAsyncioTestCase):
             await self.answer("ack ab", status("UNAVAILABLE"))
         self.assertEqual((len(logs.output), list(self.open)), (1, ["ack ab"]))
 
+    async def test_each_lease_of_a_shared_call_has_its_own_trace_and_result(self) -> None:
+        self.enterContext(mock.patch.object(_settlement, "stack_trace_of", str))
+        await self.end(a=OSError("one"), b=OSError("two"), c=OSError("three"))
+        request, response = self.open["nack abc"]
+        self.assertEqual([lease.stack_trace for lease in request.leases], ["one", "two", "three"])
+        stale = {"status": queue_pb2.ACK_STATUS_STALE_LEASE}
+        with self.assertLogs("fila", "WARNING"):
+            response.set_result(queue_pb2.NackResponse(results=[OK, stale, OK | {"dead": True}]))
+            await self.turns()
+        self.assertEqual((self.accepted(), [task._dead for task in self.tasks.values()]), ("ac", [False, False, True]))
+
+    async def test_a_long_pause_gives_way_to_a_short_one(self) -> None:
+        self.enterContext(mock.patch.object(_settle_line, "CALLS_APART", 0.05))
+        self.is_busy = True
+        await self.end(a=None)
+        await self.end(b=None)
+        await self.answer("ack a")
+        await self.until_open("ack b")
+
+    async def test_a_dequeue_that_waits_for_quick_acks_ends_only_their_pause(self) -> None:
+        self.enterContext(mock.patch.object(_settler, "ACK_WAIT_SECONDS", 3600))
+        self.is_busy = True
+        await self.end(a=None)
+        await self.answer("ack a")
+        await self.end(b=None, quick=True)
+        dequeue = asyncio.ensure_future(self.settler.await_quick_acks("slow"))
+        await self.turns()
+        self.assertEqual((list(self.open), dequeue.done()), (["ack b"], False))
+        await self.answer("ack b")
+        await self.end(c=None)
+        self.assertEqual((self.open, dequeue.done(), self.settler._quick_acks), ({}, True, {}))
+
+    async def test_a_fault_of_the_package_reaches_each_task_of_the_call(self) -> None:
+        await self.end(a=None, b=self.then())
+        self.open["ack a, complete b"][1].set_exception(ZeroDivisionError())
+        await self.turns()
+        self.assertEqual([type(job.exception()) for job in self.jobs.values()], [ZeroDivisionError] * 2)
+
+    async def test_next_tasks_that_may_have_been_added_are_repeated_after_the_time_limit(self) -> None:
+        self.enterContext(mock.patch.object(_settler, "CALL_SECONDS", 0))
+        await self.end(a=self.then())
+        self.tasks["a"].time_limit_at = 0
+        with self.assertLogs("fila", "WARNING"):
+            await self.answer("complete a", status("DEADLINE_EXCEEDED"))
+        await self.answer("complete a")
+        self.assertEqual(self.accepted(), "a")
+
     async def test_verdicts_count_as_unsent_until_they_are_confirmed(self) -> None:
         self.enterContext(mock.patch.object(_settler, "UNSENT_BYTES_MOST", 1000))
         self.enterContext(mock.patch.object(_settler, "PAUSE_SECONDS_MOST", 3600))
@@ -286,6 +335,12 @@ class Rules(unittest.IsolatedAsyncioTestCase):
         await self.end(b=bytes(1000))
         await self.answer("ack b", status("RESOURCE_EXHAUSTED", "DISK_LOW", 3600))
         self.assertFalse(self.settler.keeps_up)
+
+    async def test_refused_next_tasks_no_longer_count_as_unsent(self) -> None:
+        self.enterContext(mock.patch.object(_settler, "UNSENT_BYTES_MOST", 1000))
+        await self.end(a=self.then(size=2000))
+        await self.answer("complete a", FULL)
+        self.assertEqual((list(self.open), self.settler.keeps_up, self.on_room.call_count), (["complete a"], True, 1))
 
 
 class Calls(unittest.TestCase):
