@@ -89,6 +89,11 @@ grpc::Status NoteCommandEnd(ApiEnv* env, CallEnd end) {
   return grpc::Status::OK;
 }
 
+grpc::Status NoteCommandEnd(ApiEnv* env, const grpc::ServerContextBase& context, CallEnd end) {
+  if (end != CallEnd::kDone) HangUpIfSentAway(*env, context);
+  return NoteCommandEnd(env, end);
+}
+
 void CommandCall::Submit(CommandClass command_class, std::string command, const Arrival& arrival) {
   env_ = arrival.env;
   context_ = arrival.context;
@@ -99,8 +104,7 @@ void CommandCall::Submit(CommandClass command_class, std::string command, const 
 
 OutcomeSink::After CommandCall::OnOutcome(uint64_t /*slot*/, CallOutcome&& outcome) {
   StampMetadata(context_, env_->backend, observed_, outcome.lamport);
-  const grpc::Status ended = NoteCommandEnd(env_, outcome.end);
-  if (!ended.ok()) HangUpIfSentAway(*env_, *context_);
+  const grpc::Status ended = NoteCommandEnd(env_, *context_, outcome.end);
   Finish(ended.ok() ? Reply(std::move(outcome.result)) : ended);
   return After::kNothing;
 }

@@ -101,6 +101,8 @@ grpc::Status StatusOfRefusal(const ApiEnv& env, const Error& error);
 Error EnqueueError(ApiEnv* env, CallEnd end);
 // Call this there when the command of a call has ended. Returns OK for kDone.
 grpc::Status NoteCommandEnd(ApiEnv* env, CallEnd end);
+// The same for a call over gRPC. It hangs up as Fail does.
+grpc::Status NoteCommandEnd(ApiEnv* env, const grpc::ServerContextBase& context, CallEnd end);
 
 // A unary call that appends one command to the log and answers with its result. Deletes itself.
 class CommandCall : public grpc::ServerUnaryReactor, public OutcomeSink {

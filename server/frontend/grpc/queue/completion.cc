@@ -46,12 +46,9 @@ class CompleteCall final : public grpc::ServerUnaryReactor, public OutcomeSink {
  private:
   After OnOutcome(uint64_t /*slot*/, CallOutcome&& outcome) override {
     StampMetadata(context_, env_->backend, observed_, outcome.lamport);
-    if (outcome.end != CallEnd::kDone && outcome.end != CallEnd::kDiskLow) {
-      Finish(Fail(*env_, *context_, outcome.end));
-    } else {
-      const Refusal refusal = completion_.Answer(outcome, response_);
-      Finish(refusal ? ToGrpcStatus(*refusal) : grpc::Status::OK);
-    }
+    const grpc::Status ended = NoteCommandEnd(env_, *context_, EndOfSettling(outcome.end));
+    const Refusal refusal = ended.ok() ? completion_.Answer(outcome, response_) : Refusal();
+    Finish(refusal ? ToGrpcStatus(*refusal) : ended);
     return After::kNothing;
   }
 
@@ -74,7 +71,7 @@ Completion::Completion(const Arrival& arrival, const v1::CompleteAndEnqueueReque
       context_(arrival.context),
       observed_(arrival.lamport),
       request_(request),
-      key_{.queue = QueueOrDefault(queue), .token = request.lease().lease_token(), .bytes = request.ByteSizeLong()},
+      key_{.queue = QueueOrDefault(queue), .token = request.lease().lease_token(), .bytes = plan.request_bytes},
       plan_(std::move(plan)),
       refused_(refused),
       long_queue_(refused->Find(key_)) {
@@ -122,6 +119,7 @@ bool Completion::NextQueueIsShort() {
 
 Refusal Completion::Answer(const CallOutcome& outcome, v1::CompleteAndEnqueueResponse* response) {
   if (outcome.end == CallEnd::kDiskLow) return NoRoomForFollowUps();
+  if (outcome.end != CallEnd::kDone) return FromCallEnd(outcome.end);
   const storage::v1::CompleteOutcome& complete = outcome.result.complete();
   if (complete.disk_low()) {
     const int last = complete.added_size() - 1;

@@ -12,6 +12,9 @@
 
 namespace fila::api {
 
+// A low disk refuses single tasks, and another node would too. So the node has served such a call.
+inline CallEnd EndOfSettling(CallEnd end) { return end == CallEnd::kDiskLow ? CallEnd::kDone : end; }
+
 // It must stay in its place from Submit until `done` has run. The call's request outlives it.
 class Completion {
  public:
@@ -21,7 +24,6 @@ class Completion {
   // If a low disk has refused this before and would again, it goes to the leader as new work, which reaches the log
   // only if the disks have room. `done` can run on any thread.
   void Submit(absl::Duration remaining, Done done);
-  // For an outcome that is kDone or kDiskLow.
   Refusal Answer(const CallOutcome& outcome, v1::CompleteAndEnqueueResponse* response);
 
  private:

@@ -30,7 +30,7 @@ class SettleCall final : public grpc::ServerUnaryReactor, public OutcomeSink {
       if (part.refusal) *result->mutable_error() = ToRpcStatus(*part.refusal);
       if (!part.refusal) ++unanswered_;
     }
-    if (unanswered_ == 0) return End();
+    if (unanswered_ == 0) return End(grpc::Status::OK);
     for (size_t slot = 0; slot < plan.size(); ++slot) {
       if (!plan[slot].refusal) Submit(arrival, slot, std::move(plan[slot].planned), refused);
     }
@@ -59,15 +59,13 @@ class SettleCall final : public grpc::ServerUnaryReactor, public OutcomeSink {
     shared_end_ = shared_end_.value_or(outcome.end) == outcome.end ? outcome.end : CallEnd::kDone;
     v1::SettleResult* result = response_->mutable_results(static_cast<int>(slot));
     if (const Refusal refusal = Answer(slot, outcome, result)) *result->mutable_error() = ToRpcStatus(*refusal);
-    if (--unanswered_ == 0) End();
+    // Clients and proxies choose another node by the status of the call. So it fails if this node could serve no part.
+    if (--unanswered_ == 0) End(NoteCommandEnd(env_, *context_, EndOfSettling(*shared_end_)));
     return After::kNothing;
   }
 
   Refusal Answer(size_t slot, const CallOutcome& outcome, v1::SettleResult* result) {
-    std::optional<Completion>& completion = completions_[slot];
-    if (completion && (outcome.end == CallEnd::kDone || outcome.end == CallEnd::kDiskLow)) {
-      return completion->Answer(outcome, result->mutable_complete());
-    }
+    if (auto& completion = completions_[slot]) return completion->Answer(outcome, result->mutable_complete());
     if (outcome.end != CallEnd::kDone) return FromCallEnd(outcome.end);
     const v1::SettlePart& part = request_.parts(static_cast<int>(slot));
     const storage::v1::LeaseUpdateOutcome& update = outcome.result.update();
@@ -77,11 +75,9 @@ class SettleCall final : public grpc::ServerUnaryReactor, public OutcomeSink {
     return fits ? Refusal() : Unreadable();
   }
 
-  // Clients and proxies choose another node by the status of the call. So it fails if this node could serve no part.
-  void End() {
-    const CallEnd end = shared_end_.value_or(CallEnd::kDone);
+  void End(const grpc::Status& status) {
     StampMetadata(context_, env_->backend, observed_, lamport_);
-    Finish(end == CallEnd::kDone || end == CallEnd::kDiskLow ? grpc::Status::OK : Fail(*env_, *context_, end));
+    Finish(status);
   }
 
   void OnDone() override { delete this; }

@@ -223,7 +223,8 @@ std::string IdAfter(const v1::LeaseRef& lease, int position) {
 
 Refusal FillCompletion(const v1::CompleteAndEnqueueRequest& request, const std::string& queue,
                        const ApiSettings& settings, CompletionPlan* plan) {
-  if (Refusal refusal = CheckRequestBytes(request.ByteSizeLong() - CutBytes(request.lease()), settings)) return refusal;
+  plan->request_bytes = request.ByteSizeLong();
+  if (Refusal refusal = CheckRequestBytes(plan->request_bytes - CutBytes(request.lease()), settings)) return refusal;
   storage::v1::Command made;
   storage::v1::CompleteCommand* complete = made.mutable_complete();
   if (Refusal refusal = CopyLease(queue, request.lease(), complete->mutable_ack())) return refusal;

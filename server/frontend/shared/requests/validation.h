@@ -44,6 +44,7 @@ Refusal PlanStreamUpdate(const v1::ConsumeRequest& message, const ApiSettings& s
 struct CompletionPlan {
   std::string command;                // serialized fila.storage.v1.Command
   std::vector<std::string> task_ids;  // of the follow-up tasks
+  size_t request_bytes = 0;
 };
 // Reads the wall clock, for deliver_at.
 Refusal PlanCompletion(const v1::CompleteAndEnqueueRequest& request, const ApiSettings& settings, CompletionPlan* plan);

@@ -2,6 +2,7 @@
 #include <deque>
 #include <functional>
 #include <future>
+#include <set>
 #include <string>
 #include <thread>
 
@@ -105,6 +106,50 @@ TEST_F(ApiQueue, AFollowUpForAPausedQueueCanBeTriedAgain) {
   EXPECT_EQ(ReasonOf(status), "QUEUE_PAUSED");
   EXPECT_EQ(status.error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED) << "workers then wait with their lease";
   EXPECT_TRUE(HasRetryInfo(RpcStatusOf(status)));
+}
+
+// Makes many calls, refuses them together for overload, and returns the different pauses that they are told to make.
+template <typename Response, typename Start>
+std::set<std::string> PausesAfterOverload(FakeBackend* backend, const Start& start) {
+  struct Call {
+    grpc::ClientContext context;
+    Response response;
+    std::promise<grpc::Status> end;
+  };
+  const size_t first = backend->asked_count();
+  std::deque<Call> calls(40);
+  for (Call& call : calls) {
+    start(&call.context, &call.response, [&call](grpc::Status status) { call.end.set_value(std::move(status)); });
+  }
+  EXPECT_TRUE(backend->WaitForAsked(first + calls.size()));
+  CallOutcome overloaded;
+  overloaded.end = CallEnd::kOverloaded;
+  for (size_t i = 0; i < calls.size(); ++i) backend->Answer(first + i, overloaded);
+  std::set<std::string> pauses;
+  for (Call& call : calls) {
+    const google::rpc::Status status = RpcStatusOf(call.end.get_future().get());
+    EXPECT_EQ(InfoOf(status).reason(), "OVERLOADED");
+    for (const auto& detail : status.details()) {
+      if (detail.Is<google::rpc::RetryInfo>()) pauses.insert(detail.value());
+    }
+  }
+  return pauses;
+}
+
+TEST_F(ApiQueue, WorkersThatAreRefusedForLoadComeBackAtDifferentTimes) {
+  v1::SettleRequest settle;
+  v1::CompleteAndEnqueueRequest& complete = *settle.add_parts()->mutable_complete();
+  complete.mutable_lease()->set_task_id("t1");
+  complete.mutable_lease()->set_lease_token(1);
+  complete.add_follow_ups()->mutable_task()->set_payload("next");
+  const auto start_complete = [&](auto* context, auto* response, std::function<void(grpc::Status)> done) {
+    stub_->async()->CompleteAndEnqueue(context, &complete, response, std::move(done));
+  };
+  EXPECT_GT(PausesAfterOverload<v1::CompleteAndEnqueueResponse>(&backend_, start_complete).size(), 1U);
+  const auto start_settle = [&](auto* context, auto* response, std::function<void(grpc::Status)> done) {
+    stub_->async()->Settle(context, &settle, response, std::move(done));
+  };
+  EXPECT_GT(PausesAfterOverload<v1::SettleResponse>(&backend_, start_settle).size(), 1U);
 }
 
 TEST_F(ApiQueue, ARepeatGetsTheFirstReceipt) {
