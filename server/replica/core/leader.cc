@@ -82,13 +82,17 @@ LogPosition Replica::Impl::Propose(EntryKind kind, std::string body) {
 
 // Rule "Commands": names the newest apply version that all members know. A member that was never heard may only know
 // the oldest.
-std::string Replica::Impl::StartBatch() const {
+uint32_t Replica::Impl::BatchVersion() const {
   uint32_t version = ListsAllVoters() ? options_.apply_version : 0;
   for (const auto& [id, peer] : peers_) {
     if (peer.apply_version < version && TakesPart(id)) version = peer.apply_version;
   }
+  return std::max(version, options_.oldest_apply_version);
+}
+
+std::string Replica::Impl::StartBatch() const {
   storage::v1::Batch batch;
-  batch.set_apply_version(std::max(version, options_.oldest_apply_version));
+  batch.set_apply_version(BatchVersion());
   batch.set_rows_max(options_.limits.batch_rows);
   if (space_.low) batch.set_disk(space_.critical ? storage::v1::DISK_LEVEL_CRITICAL : storage::v1::DISK_LEVEL_LOW);
   batch.set_disk(std::max(batch.disk(), LevelOfMajority()));
