@@ -51,18 +51,17 @@ bool HandlerDesk::TakeLoss(const v1::LeasedTask& task) {
 absl::StatusOr<v1::ExtendLeaseResponse> HandlerDesk::Extend(v1::LeaseRef lease) {
   std::unique_lock lock(mutex_);
   if (leases_ == nullptr) return absl::CancelledError("the worker has ended");
-  Part part;
-  *part.request.mutable_extend()->add_leases() = std::move(lease);
-  *part.request.mutable_extend()->mutable_lease_duration() = ToProto(leases_->duration());
-  std::promise<absl::StatusOr<v1::SettleResult>> promise;
+  v1::ExtendLeaseRequest request;
+  request.set_queue(queue_);
+  *request.add_leases() = std::move(lease);
+  *request.mutable_lease_duration() = ToProto(leases_->duration());
+  std::promise<absl::StatusOr<v1::ExtendLeaseResponse>> promise;
   auto answer = promise.get_future();
-  part.done = saves_->Add<v1::SettleResult>(
+  auto done = saves_->Add<v1::ExtendLeaseResponse>(
       [promise = std::move(promise)](auto given) mutable { promise.set_value(std::move(given)); });
-  send_(std::move(part));
+  client_.ExtendLeaseAsync(std::move(request), std::move(done));
   lock.unlock();
-  const absl::StatusOr<v1::SettleResult> result = answer.get();
-  if (!result.ok()) return result.status();
-  return result->extend();
+  return answer.get();
 }
 
 bool HandlerDesk::MayRepeat(const v1::LeasedTask& task) {

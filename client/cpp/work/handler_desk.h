@@ -13,15 +13,16 @@
 
 #include "client/cpp/work/lease_keeper.h"
 #include "client/cpp/work/pending_calls.h"
-#include "client/cpp/work/settle_call.h"
+#include "fila/client.h"
 
 namespace fila::client {
 
 // Thread-safe. fila/worker_types.h documents the functions, under Attempt.
 class HandlerDesk {
  public:
-  // `send` and `leases` must work until Close.
-  HandlerDesk(SendPart send, LeaseKeeper* leases) : send_(std::move(send)), leases_(leases) {}
+  // `client` and `leases` must work until Close.
+  HandlerDesk(Client& client, std::string queue, LeaseKeeper* leases)
+      : client_(client), queue_(std::move(queue)), leases_(leases) {}
 
   void Report(const v1::LeasedTask& task, v1::Progress progress);
   absl::Status SaveCheckpoint(const v1::LeasedTask& task, std::string checkpoint);
@@ -44,7 +45,8 @@ class HandlerDesk {
   absl::Status NoteLoss(const v1::LeasedTask& task, absl::Status status);
 
   std::mutex mutex_;
-  const SendPart send_;
+  Client& client_;
+  const std::string queue_;
   LeaseKeeper* leases_;  // null after Close
   std::stop_source stopping_;
   std::atomic<uint64_t> checkpoints_{0};               // numbers them, for all tasks

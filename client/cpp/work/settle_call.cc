@@ -34,10 +34,9 @@ void CallFor(Core& core, const std::string& queue, Part part, CallPlan plan) {
       return run(part.request.mutable_ack(), StartAck, &v1::SettleResult::mutable_ack);
     case v1::SettlePart::kNack:
       return run(part.request.mutable_nack(), StartNack, &v1::SettleResult::mutable_nack);
-    case v1::SettlePart::kExtend:
-      return run(part.request.mutable_extend(), StartExtendLease, &v1::SettleResult::mutable_extend);
     case v1::SettlePart::kComplete:
       return run(part.request.mutable_complete(), StartCompleteAndEnqueue, &v1::SettleResult::mutable_complete);
+    case v1::SettlePart::kExtend:  // a handler waits for its checkpoint, so that never waits for a call to share
     case v1::SettlePart::VERDICT_NOT_SET:
       FILA_INVARIANT(false, "a part has no verdict");
   }

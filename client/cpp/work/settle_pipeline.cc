@@ -46,9 +46,7 @@ void SettlePipeline::Ack(std::string_view queue, v1::LeaseRef lease, AckCallback
 void SettlePipeline::Send(std::string_view queue, Part part) {
   const size_t bytes = part.request.ByteSizeLong();
   const int follow_ups = part.request.complete().follow_ups_size();
-  // A handler waits for its checkpoint, which must not take a second round trip.
-  if (bytes > kSharedPartBytesMax || part.request.has_extend())
-    return SendAlone(core_, std::string(queue), std::move(part));
+  if (bytes > kSharedPartBytesMax) return SendAlone(core_, std::string(queue), std::move(part));
   Add(queue, {.verdict = std::move(part), .bytes = bytes, .follow_ups = follow_ups});
 }
 

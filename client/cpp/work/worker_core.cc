@@ -79,7 +79,7 @@ WorkerCore::WorkerCore(Client& client, WorkerOptions options, bool stoppable, Se
   };
   settler_ = std::make_unique<Settler>(client_, send, options_, *leases_, *pending_,
                                        std::bind_front(&WorkerCore::OnSettled, this));
-  desk_ = std::make_shared<HandlerDesk>(send, leases_.get());
+  desk_ = std::make_shared<HandlerDesk>(client_, options_.queue, leases_.get());
 }
 
 void WorkerCore::Start(HandlerThread::Handler handler) {
