@@ -86,7 +86,7 @@ OutputGuard::~OutputGuard() {
 
 bool OutputGuard::Hold(std::string_view text) {
   if (guard_ < 0 || File::kOffsetsBytes + file_->end + text.size() > file_bytes_) return false;
-  std::ranges::copy(text, file_->text.data() + file_->end);
+  text.copy(file_->text.data() + file_->end, text.size());
   file_->end += static_cast<uint32_t>(text.size());
   return true;
 }

@@ -12,7 +12,6 @@ namespace {
 std::optional<std::map<std::string, std::string>> Fields(std::string_view pattern, std::string_view path) {
   // Most routes differ at their end.
   if (!path.ends_with(pattern.substr(pattern.rfind('}') + 1))) return std::nullopt;
-  if (!path.ends_with(pattern.substr(pattern.rfind('}') + 1))) return std::nullopt;  // most routes differ there
   std::map<std::string, std::string> fields;
   while (true) {
     const size_t name = pattern.find('{');

@@ -20,7 +20,7 @@ namespace fila::api {
 // Larger requests go through gRPC, which counts their values and lets them in by turns.
 inline constexpr size_t kDirectRequestBytesMax = size_t{16} << 10;
 
-// Who makes a call over HTTP.
+// The caller of an HTTP request.
 struct HttpCaller {
   std::string authorization;
   std::string certificate;
