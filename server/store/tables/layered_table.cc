@@ -154,12 +154,26 @@ bool LayeredTable::Get(std::string_view key, std::string* value) const {
     if (!row->deleted) value->assign(row->value());
     return !row->deleted;
   }
+  if (empty_on_disk_.Contain(key)) {
+    empty_on_disk_.OnSaved();
+    return false;
+  }
   pinned_.Reset();
   const rocksdb::Status status = db_->Get({}, db_->DefaultColumnFamily(), ToSlice(key), &pinned_);
-  if (status.IsNotFound()) return false;
+  if (status.IsNotFound()) {
+    empty_on_disk_.OnMissed(key);
+    return false;
+  }
   RequireRead(status);
   value->assign(pinned_.data(), pinned_.size());
   return true;
+}
+
+void LayeredTable::Put(std::string_view key, std::string_view value) {
+  BufferedRow* const added = active_->Put(key, value);
+  if (added == nullptr || added->fresh) return;
+  // The frozen rows may not be on disk yet.
+  added->fresh = empty_on_disk_.Contain(key) && (frozen_ == nullptr || frozen_->Find(key) == nullptr);
 }
 
 void LayeredTable::Delete(std::string_view key) {
@@ -272,6 +286,7 @@ void LayeredTable::Freeze() {
 
 std::shared_ptr<const RowBuffer> LayeredTable::Thaw() {
   Rest();  // they don't see the new files
+  empty_on_disk_ = EmptyRanges(db_);
   return std::exchange(frozen_, nullptr);
 }
 

@@ -1,5 +1,6 @@
 // The current task state in three layers: new rows in memory, rows that are being written to disk, and rows on disk.
-// The last two are the older layers. Scans jump over the ranges in which all their rows are deleted (gaps.h).
+// The last two are the older layers. Scans jump over the ranges in which all their rows are deleted (gaps.h), and
+// lookups skip the disk where it has no rows (empty_ranges.h).
 #ifndef FILA_SERVER_STORE_TABLES_LAYERED_TABLE_H_
 #define FILA_SERVER_STORE_TABLES_LAYERED_TABLE_H_
 
@@ -13,6 +14,7 @@
 
 #include "rocksdb/db.h"
 #include "server/queue/rows/table.h"
+#include "server/store/tables/empty_ranges.h"
 #include "server/store/tables/gaps.h"
 #include "server/store/tables/row_buffer.h"
 
@@ -24,7 +26,7 @@ class LayeredTable final : public queue::Table {
   explicit LayeredTable(rocksdb::DB* db) : db_(db), active_(std::make_unique<RowBuffer>(0)) {}
 
   bool Get(std::string_view key, std::string* value) const override;
-  void Put(std::string_view key, std::string_view value) override { active_->Put(key, value); }
+  void Put(std::string_view key, std::string_view value) override;
   void Delete(std::string_view key) override;
   // Only for ranges that queue::CheckScan allows.
   void Scan(std::string_view from, std::string_view to, const Visitor& visit) const override;
@@ -67,6 +69,7 @@ class LayeredTable final : public queue::Table {
   mutable rocksdb::PinnableSlice pinned_;
   mutable std::map<char, std::unique_ptr<DiskRows>> idle_;  // by kind; null while it is in use
   mutable Gaps gaps_;
+  mutable EmptyRanges empty_on_disk_{db_};
   mutable uint64_t passed_ = 0;
   mutable std::optional<uint64_t> view_gap_rows_;  // that the running TryView has noted
   int64_t search_credit_ = 0;                      // how many deleted rows FindGapAround may pass

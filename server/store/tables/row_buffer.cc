@@ -91,7 +91,7 @@ BufferedRow* RowBuffer::FindOrAdd(std::string_view key, bool* added) {
   return &at->second;
 }
 
-void RowBuffer::Put(std::string_view key, std::string_view value) {
+BufferedRow* RowBuffer::Put(std::string_view key, std::string_view value) {
   bool added = false;
   BufferedRow* row = FindOrAdd(key, &added);
   if (added) row->fresh = queue::IsPutOnce(key.front());
@@ -102,6 +102,7 @@ void RowBuffer::Put(std::string_view key, std::string_view value) {
   value.copy(row->data, value.size());  // std::ranges::copy would go byte by byte
   row->size = static_cast<uint32_t>(value.size());
   row->deleted = false;
+  return added ? row : nullptr;
 }
 
 bool RowBuffer::Delete(std::string_view key) {

@@ -58,7 +58,8 @@ class RowBuffer {
 
   // Null if the buffer has neither the row nor its deletion. Valid until the next write.
   const BufferedRow* Find(std::string_view key) const;
-  void Put(std::string_view key, std::string_view value);
+  // Returns the row if the buffer had neither it nor its deletion, so that the caller can mark it as fresh.
+  BufferedRow* Put(std::string_view key, std::string_view value);
   // Returns false if the row leaves no trace, because no lower layer has it.
   bool Delete(std::string_view key);
 
