@@ -18,7 +18,7 @@ import fila.aio
 from fila import errors
 from fila._calls import _calls, _warnings
 from fila._net import _roster
-from fila._work import _settle_line, _settlement, _settler
+from fila._work import _run, _settle_line, _settlement, _settler
 from fila.v1 import admin_pb2, queue_pb2
 
 OK = {"status": queue_pb2.ACK_STATUS_OK}
@@ -434,6 +434,20 @@ class OnANode(unittest.IsolatedAsyncioTestCase):
         self.start("bulky", handle, concurrency=1, prefetch=0)
         self.assertEqual([type(each) for each in await self.ends(receipts[1:])], [fila.Result] * 3)
         self.client.configure_queue("tight", max_tasks=None)
+
+    async def test_no_task_is_taken_while_verdicts_pile_up(self) -> None:
+        def take(shift: _run._Shift, wanted: int, prefetch: int) -> Awaitable[None]:
+            kept_up.append(shift._settler.keeps_up)
+            return real_take(shift, wanted, prefetch)
+
+        kept_up: list[bool] = []
+        real_take = _run._Shift._take
+        self.enterContext(mock.patch.object(_run._Shift, "_take", take))
+        self.enterContext(mock.patch.object(_settler, "UNSENT_BYTES_MOST", 1000))
+        receipts = self.client.enqueue_many("heavy", range(3))
+        self.start("heavy", lambda _: bytes(2000), concurrency=1, prefetch=0)
+        await self.ends(receipts)
+        self.assertEqual(kept_up[:3], [True] * 3)
 
     async def test_an_invalid_trace_context_is_dropped(self) -> None:
         async def handle(task: fila.Task) -> object:
