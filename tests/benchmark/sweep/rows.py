@@ -58,10 +58,10 @@ def library(via: Via) -> Iterator[Row]:
     speed, many = 1.5 if via in ("go", "ts") else 1, 16 if via == "py" else 64
     yield row("add.1", "add", 500)
     yield row(f"add.{many}", "add", 4000 * speed, callers=many)
-    yield row(f"add.{many}.100-queues", "add", 1500 * speed, callers=many, queues=100)
+    yield row(f"add.{many}.100-queues", "add", 4000 * speed, callers=many, queues=100)
     yield row("work", "work", 6000 * speed)
-    yield row("work.next", "work", 1200 * speed, verdict="next")
-    yield row("work.fail", "work", 1000 * speed, verdict="fail")
+    yield row("work.next", "work", 6000 * speed, verdict="next")
+    yield row("work.fail", "work", 6000 * speed, verdict="fail")
     yield row("call.16", "call", 700 * speed, callers=16, result=100)
     yield row("call.1", "call", 200, result=100)
     yield row("add.16.100k", "add", 400, callers=16, size=100 * KB)
