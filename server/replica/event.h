@@ -108,7 +108,8 @@ struct Applied {
   queue::AppliedState state;
   std::vector<queue::EntryResult> results;
   queue::Hints hints;
-  uint32_t kept_version = 0;  // no later batch follows older rules than this apply version
+  // No later batch follows older rules than this apply version. The simulator does not report it.
+  std::optional<uint32_t> kept_version = std::nullopt;
 };
 
 // Answers a CopyState effect.

@@ -29,9 +29,9 @@ namespace fila::replica {
 struct Recovered {
   RecoveredLog log;
   queue::AppliedState applied;
-  Configuration configuration = {};  // the newest applied one; no members: the formation
-  std::vector<Entry> configs = {};   // readable CONFIG entries after `applied`
-  uint32_t kept_version = 0;         // as in Applied
+  Configuration configuration = {};                     // the newest applied one; no members: the formation
+  std::vector<Entry> configs = {};                      // readable CONFIG entries after `applied`
+  std::optional<uint32_t> kept_version = std::nullopt;  // as in Applied
 };
 
 // What others may see between steps: the node's services, and the simulator's checks.

@@ -343,7 +343,7 @@ class Replica::Impl final : private Protocol, private LinkObserver, private Repl
   void AdvanceCommit();
   void StartServing();
   uint32_t BatchVersion() const;
-  uint32_t LeadersBatchVersion() const;  // as far as this follower has heard
+  bool MustLogVersion() const;
   std::string StartBatch() const override;
   LogPosition ProposeBatch(std::string batch) override { return Propose(EntryKind::kBatch, std::move(batch)); }
   void ProposeWhenDue();
@@ -402,7 +402,7 @@ class Replica::Impl final : private Protocol, private LinkObserver, private Repl
   ClientCalls calls_{&step_, this};
   bool started_ = false;
   std::vector<std::string> reload_problems_;
-  uint32_t kept_version_ = 0;  // as in Applied
+  std::optional<uint32_t> kept_version_;  // as in Applied
   DiskSpace space_;
   std::string formation_problem_;  // as last traced
   uint64_t random_;

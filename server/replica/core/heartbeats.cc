@@ -82,7 +82,6 @@ void Replica::Impl::SendHeartbeat(NodeId to, bool answer_now) {
   heartbeat.set_leader(ToInt(ServingLeader()));
   if (Leading()) {
     heartbeat.set_cluster_time_us(time_.NowUs());
-    heartbeat.set_batch_version(BatchVersion());
     replicator_.OnHeartbeatSent(to, heartbeat.commit());
   }
   if (const std::optional<ClockOffset> clock = time_.WallClockOffset(now_)) {

@@ -90,6 +90,14 @@ uint32_t Replica::Impl::BatchVersion() const {
   return std::max(version, options_.oldest_apply_version);
 }
 
+// A member that is down can't report its version, and only the nodes that have heard it know that, until they restart.
+// So if no batch has named it yet, as in a new or idle cluster, the others would refuse new features.
+bool Replica::Impl::MustLogVersion() const {
+  if (!kept_version_ || *kept_version_ >= BatchVersion()) return false;
+  return std::ranges::any_of(peers_,
+                             [this](const auto& peer) { return TakesPart(peer.first) && !Reachable(peer.first); });
+}
+
 std::string Replica::Impl::StartBatch() const {
   storage::v1::Batch batch;
   batch.set_apply_version(BatchVersion());
@@ -104,7 +112,8 @@ std::string Replica::Impl::StartBatch() const {
 // empty batch for it.
 void Replica::Impl::ProposeWhenDue() {
   if (!Admitting()) return;
-  if (!leadership()->owes_entry && (next_due_us_ == 0 || time_.NowUs() < next_due_us_)) return;
+  const bool is_due = next_due_us_ != 0 && time_.NowUs() >= next_due_us_;
+  if (!is_due && !leadership()->owes_entry && !MustLogVersion()) return;
   if (applied_.index != log_.last_index() || now_.monotonic < due_proposed_at_ + kDueAgainAfter) return;
   // A spared lease stays due, and the disk that has just stalled needs no flood of entries.
   const bool spares = leadership()->stalls.ExpireBeforeUs(time_.NowUs()) != 0;

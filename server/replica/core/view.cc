@@ -44,24 +44,19 @@ View Replica::Impl::view() const {
   view.caught_up = lag_.caught_up();
   view.voters = voters_.committed();
   view.cluster_id = metadata_.cluster_id;
-  bool reaches_all = true;
+  view.reported_version = ListsAllVoters() ? options_.apply_version : 0;
   for (const auto& [id, peer] : peers_) {
     if (!TakesPart(id)) continue;
     if (!peer.version.empty() && peer.feature_level < view.oldest.level) {
       view.oldest = {.node = id, .level = peer.feature_level};
     }
-    reaches_all = reaches_all && Reachable(id);
+    // The leader names the version of a batch, and may never have heard a member that is gone.
+    const bool known = Leading() || Reachable(id);
+    view.reported_version = std::min(view.reported_version, known ? peer.apply_version : 0);
   }
-  // The leader names the version of a batch, and only it knows whether it has ever heard a member that is gone.
-  view.reported_version = Leading() || reaches_all ? BatchVersion() : LeadersBatchVersion();
+  view.reported_version = std::max(view.reported_version, options_.oldest_apply_version);
   calls_.Describe(&view);
   return view;
-}
-
-uint32_t Replica::Impl::LeadersBatchVersion() const {
-  const auto peer = leader() ? peers_.find(leader()->epoch.node) : peers_.end();
-  const bool heard = peer != peers_.end() && peer->second.heartbeat;
-  return std::max(heard ? peer->second.heartbeat->batch_version() : 0, options_.oldest_apply_version);
 }
 
 absl::Time Replica::Impl::LeaderFailedSince(NodeId leader, absl::Time now) const {

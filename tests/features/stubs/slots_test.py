@@ -242,6 +242,22 @@ class Slots(unittest.TestCase):
         worker.send_signal(signal.SIGCONT)
         wait_until("its free slots are filled again", lambda: self.task("b")["state"] == "TASK_STATE_LEASED")
 
+    def test_a_new_cluster_that_loses_a_node_before_its_first_task_takes_them_also_after_a_restart(self):
+        def reachable():
+            return [member["node_id"] for member in self.cluster.view(3)["members"] if member["reachable"]]
+
+        self.cluster = self.enterContext(Cluster())
+        wait_until("node 3 leads", lambda: self.cluster.leader() == 3)
+        wait_until("it has heard all", lambda: reachable() == [1, 2, 3])
+        self.cluster.kill(1)
+        wait_until("it misses node 1", lambda: reachable() == [2, 3])
+        for node in 2, 3:
+            self.cluster.stop(node)
+            self.cluster.start(node)
+        self.cluster.fila("enqueue", "--queue", "q", "--task-id", "a", "x")
+        self.cluster.wait_ready(2)
+        self.assertEqual(self.stream(node=2).next().task_id, "a")
+
     def test_a_delivery_counts_its_attempts_since_the_last_redrive(self):
         self.begin("--max-attempts", "1", ids=(1,))
         stream = self.stream()

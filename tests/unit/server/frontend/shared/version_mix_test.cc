@@ -43,18 +43,6 @@ class Observer {
 
   void Disconnect(uint32_t id) { Step(replica::PeerDisconnected{NodeId{id}}); }
 
-  // Node 2 leads, and names this version in its batches.
-  void Follow(uint32_t batch_version) {
-    peer::v1::Envelope envelope = HeartbeatOf(2, kNew);
-    peer::v1::Heartbeat& heartbeat = *envelope.mutable_heartbeat();
-    heartbeat.set_role(peer::v1::ROLE_LEADER);
-    heartbeat.mutable_promised()->set_round(1);
-    heartbeat.mutable_promised()->set_node(2);
-    heartbeat.set_quorum_connected(true);
-    heartbeat.set_batch_version(batch_version);
-    Step(replica::PeerMessage{std::move(envelope)});
-  }
-
   // Node 2 passes on a heartbeat of node 3.
   void Relay(const Build& build) {
     peer::v1::Envelope envelope = HeartbeatOf(2, kLast);
@@ -129,17 +117,6 @@ TEST(VersionMix, AFeatureWaitsUntilAllMembersAreKnownToHaveIt) {
       EXPECT_EQ(Answer(kExamples, node.Settings()), upgraded ? "" : "UPGRADE_NEEDED");
     }
   }
-}
-
-TEST(VersionMix, WhileAMemberIsDownAFollowerAllowsWhatItsLeaderDoes) {
-  Observer node;
-  node.Connect(2, kNew);
-  node.Connect(3, kNew);
-  node.Disconnect(3);
-  node.Follow(kLast.apply_version);
-  EXPECT_EQ(Answer(kExamples, node.Settings()), "UPGRADE_NEEDED");
-  node.Follow(kNew.apply_version);
-  EXPECT_EQ(Answer(kExamples, node.Settings()), "");
 }
 
 TEST(VersionMix, OnlyAnExtensionWithNoRetryNeedsTheUpgrade) {
