@@ -15,8 +15,8 @@
 
 namespace fila::store {
 
-// Not thread-safe. Replace it when rows have been added to the disk.
-// Invariant: the ranges don't overlap, and the disk has no row in any of them.
+// Not thread-safe. Invariant: the ranges don't overlap, and had no row on disk when they were found. So while a frozen
+// buffer is being written, look there first, and replace this object before that buffer is dropped.
 class EmptyRanges {
  public:
   explicit EmptyRanges(rocksdb::DB* db) : db_(db) {}
