@@ -35,7 +35,8 @@ func (c *Client) SettleTogether(ctx context.Context, queue string, parts ...*fil
 // GatherPatiently makes batches wait for the requests ahead, however slow the machine is. Call it before any enqueue.
 func (c *Client) GatherPatiently() { c.conn.sharing.gather = time.Hour }
 
-// LimitSetWaits lets a node hold so many waits for sets. Further ones poll at most this far apart. Call it before any wait.
-func (c *Client) LimitSetWaits(places int, poll time.Duration) {
-	c.setWaits, c.setPoll = make(chan struct{}, places), poll
-}
+// LimitSetWaits lets a node hold so many waits for sets. Call it before any wait.
+func (c *Client) LimitSetWaits(places int) { c.setWaits = make(chan struct{}, places) }
+
+// PollSetsEvery makes the further waits poll at most this far apart. Call it before any wait.
+func (c *Client) PollSetsEvery(poll time.Duration) { c.setPoll = poll }

@@ -69,7 +69,8 @@ func TestAWaitForASetWithoutAPlacePollsSlowly(t *testing.T) {
 	const poll = 200 * time.Millisecond
 	node := startNode(t)
 	client := dial(t, fila.Config{}, node)
-	client.LimitSetWaits(0, poll)
+	client.LimitSetWaits(0)
+	client.PollSetsEvery(poll)
 	ctx, cancel := context.WithCancel(t.Context())
 	node.on(func(string, any) error {
 		if node.count("GetSet") == 4 {
@@ -87,7 +88,8 @@ func TestAWaitForASetWithoutAPlacePollsSlowly(t *testing.T) {
 func TestAWaitForASetTakesAPlaceThatBecomesFree(t *testing.T) {
 	node := startNode(t)
 	client := dial(t, fila.Config{}, node)
-	client.LimitSetWaits(1, time.Hour)
+	client.LimitSetWaits(1)
+	client.PollSetsEvery(time.Hour)
 	var waits sync.WaitGroup
 	defer waits.Wait()
 	calls := make(chan *filapb.GetSetRequest, 4)
@@ -119,7 +121,7 @@ func TestWaitsForSetsHoldUpNoOtherWait(t *testing.T) {
 	const count = 4000 // as many as there are places for results
 	node := startNode(t)
 	client := dial(t, fila.Config{}, node)
-	client.LimitSetWaits(count/2, time.Millisecond)
+	client.PollSetsEvery(time.Millisecond)
 	ctx, cancel := context.WithCancel(t.Context())
 	var waits sync.WaitGroup
 	defer waits.Wait()
