@@ -26,6 +26,7 @@ class EmptyRanges {
   void OnSaved() { credit_ += kSavedCredit; }
   // RocksDB lacks this key, which is in no range. Now and then, this searches for the range around it.
   void OnMissed(std::string_view key);
+  uint64_t misses() const { return misses_; }
 
  private:
   // A search reads from every file of the kind, and random keys gain nothing from it. So searches are paid for: slowly

@@ -37,6 +37,8 @@ class LayeredTable final : public queue::Table {
 
   // How many deleted rows this table has had to pass so far.
   uint64_t passed() const { return passed_; }
+  // How often it has asked RocksDB for a row in vain since the last Thaw.
+  uint64_t misses() const { return empty_on_disk_.misses(); }
   // Rows written since the last Freeze.
   const RowBuffer& active() const { return *active_; }
   // Not null between Freeze and Thaw. It does not change.

@@ -56,6 +56,8 @@ void DiskTable::KeepDeletedRows() { EXPECT_TRUE(state_->db->SetOptions({{"disabl
 
 uint64_t DiskTable::passed() const { return state_->table->passed(); }
 
+uint64_t DiskTable::misses() const { return state_->table->misses(); }
+
 bool DiskTable::TryView(const std::function<void()>& view) const { return state_->table->TryView(view); }
 
 void DiskTable::Freeze() {

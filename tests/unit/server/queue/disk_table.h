@@ -33,6 +33,7 @@ class DiskTable {
   void KeepDeletedRows();
   // As in LayeredTable.
   uint64_t passed() const;
+  uint64_t misses() const;
   bool TryView(const std::function<void()>& view) const;
   // Writes all rows to disk, and returns a SnapshotTable of them. It must be gone before the database is reopened.
   std::unique_ptr<Table> Snapshot();

@@ -5,7 +5,6 @@
 #include <random>
 #include <string>
 
-#include "rocksdb/perf_context.h"
 #include "tests/unit/server/queue/disk_table.h"
 
 namespace fila::store::empty_ranges {
@@ -17,10 +16,10 @@ std::string KeyOf(const std::string& start, uint64_t number) { return start + st
 
 // How often RocksDB is asked for the keys from `first` to before `end`, which must all be missing.
 uint64_t AskedFor(DiskTable* disk, const std::string& start, uint64_t first, uint64_t end) {
-  rocksdb::get_perf_context()->Reset();
+  const uint64_t before = disk->misses();
   std::string value;
   for (uint64_t number = first; number < end; ++number) EXPECT_FALSE(disk->table().Get(KeyOf(start, number), &value));
-  return rocksdb::get_perf_context()->get_from_memtable_count;
+  return disk->misses() - before;
 }
 
 TEST(EmptyRanges, RisingIdsRarelyReachRocksDbAlsoBesideOtherIds) {
