@@ -108,7 +108,7 @@ TEST_F(ApiQueue, AFollowUpForAPausedQueueCanBeTriedAgain) {
   EXPECT_TRUE(HasRetryInfo(RpcStatusOf(status)));
 }
 
-// Makes many calls, refuses them together for overload, and returns the different pauses that they are told to make.
+// Makes many calls, refuses them all at once for overload, and returns the distinct retry delays in their errors.
 template <typename Response, typename Start>
 std::set<std::string> PausesAfterOverload(FakeBackend* backend, const Start& start) {
   struct Call {
