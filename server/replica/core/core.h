@@ -342,8 +342,6 @@ class Replica::Impl final : private Protocol, private LinkObserver, private Repl
   void SendBarrier(int64_t cluster_time_us);
   void AdvanceCommit();
   void StartServing();
-  uint32_t BatchVersion() const;
-  bool MustLogVersion() const;
   std::string StartBatch() const override;
   LogPosition ProposeBatch(std::string batch) override { return Propose(EntryKind::kBatch, std::move(batch)); }
   void ProposeWhenDue();

@@ -82,25 +82,13 @@ LogPosition Replica::Impl::Propose(EntryKind kind, std::string body) {
 
 // Rule "Commands": names the newest apply version that all members know. A member that was never heard may only know
 // the oldest.
-uint32_t Replica::Impl::BatchVersion() const {
+std::string Replica::Impl::StartBatch() const {
   uint32_t version = ListsAllVoters() ? options_.apply_version : 0;
   for (const auto& [id, peer] : peers_) {
     if (peer.apply_version < version && TakesPart(id)) version = peer.apply_version;
   }
-  return std::max(version, options_.oldest_apply_version);
-}
-
-// A member that is down can't report its version, and only the nodes that have heard it know that, until they restart.
-// So if no batch has named it yet, as in a new or idle cluster, the others would refuse new features.
-bool Replica::Impl::MustLogVersion() const {
-  if (!kept_version_ || *kept_version_ >= BatchVersion()) return false;
-  return std::ranges::any_of(peers_,
-                             [this](const auto& peer) { return TakesPart(peer.first) && !Reachable(peer.first); });
-}
-
-std::string Replica::Impl::StartBatch() const {
   storage::v1::Batch batch;
-  batch.set_apply_version(BatchVersion());
+  batch.set_apply_version(std::max(version, options_.oldest_apply_version));
   batch.set_rows_max(options_.limits.batch_rows);
   if (space_.low) batch.set_disk(space_.critical ? storage::v1::DISK_LEVEL_CRITICAL : storage::v1::DISK_LEVEL_LOW);
   batch.set_disk(std::max(batch.disk(), LevelOfMajority()));
@@ -112,8 +100,13 @@ std::string Replica::Impl::StartBatch() const {
 // empty batch for it.
 void Replica::Impl::ProposeWhenDue() {
   if (!Admitting()) return;
+  // Rule "Commands": only the nodes that have heard a member know its version, and only until they restart. So if one
+  // is down and no batch has named that version, as in a new or idle cluster, the others would refuse new features.
+  const auto is_down = [this](const auto& peer) { return TakesPart(peer.first) && !Reachable(peer.first); };
+  const bool owes_version = kept_version_ && *kept_version_ < options_.apply_version &&
+                            std::ranges::any_of(peers_, is_down) && *kept_version_ < view().reported_version;
   const bool is_due = next_due_us_ != 0 && time_.NowUs() >= next_due_us_;
-  if (!is_due && !leadership()->owes_entry && !MustLogVersion()) return;
+  if (!is_due && !leadership()->owes_entry && !owes_version) return;
   if (applied_.index != log_.last_index() || now_.monotonic < due_proposed_at_ + kDueAgainAfter) return;
   // A spared lease stays due, and the disk that has just stalled needs no flood of entries.
   const bool spares = leadership()->stalls.ExpireBeforeUs(time_.NowUs()) != 0;

@@ -28,7 +28,7 @@ Refusal CheckSlots(const v1::ConsumeStart& start, const ApiSettings& settings) {
   for (int i = 0; i < start.held_size(); ++i) {
     if (!IsTaskId(start.held(i).task_id())) return BadTaskId(absl::StrCat("held[", i, "].task_id"));
   }
-  // A worker should outlast this. Even a new cluster can refuse it, if it restarts without a node before the first task.
+  // A worker should outlast this. Even a new cluster can refuse it, if it restarts without a node while empty.
   Refusal refusal = Require(kKeptLeases, settings);
   if (refusal && refusal->code == grpc::StatusCode::FAILED_PRECONDITION) refusal->retry_after = absl::Seconds(1);
   return refusal;
